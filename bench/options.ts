@@ -17,6 +17,7 @@ const SUITES = [
   "inbox",
   "outbox",
   "encryption",
+  "csv",
   "kafka",
   "overload",
   "soak",
@@ -109,6 +110,7 @@ npm run bench -- --against DIR [options]
   postgres        the PostgreSQL store's CPU beside INSERT … ON CONFLICT and UPDATE, and with the two largest record
                   counts; its disk use; the sidecar's memory; the inbox's latency;
                   --only accepts parts: ${POSTGRES_PARTS.join(", ")}
+  csv             the CPU time of reconcile and list --csv at two sizes
   kafka           the Java Kafka adapter's throughput compared with no deduplication, and its memory by backlog
   overload        twice the peak rate for 20 s, and a burst, on every store and path (14 minutes); --only accepts
                   ${[...STORES, ...OVERLOAD_PATHS].join(", ")}

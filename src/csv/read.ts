@@ -2,6 +2,8 @@
 import Papa from "papaparse";
 import { NotTextError, streamDecoder } from "../base/file-text.ts";
 import { nearest } from "../base/nearest.ts";
+import { type ChosenLayout, findHeader, type Header } from "./layout.ts";
+import { SEPARATORS } from "./separators.ts";
 
 /** A file that cannot be used. The message names the cause and the fix, and may quote the file. */
 export class CsvError extends Error {
@@ -16,12 +18,6 @@ export interface CsvRow {
   readonly isTerminated: boolean;
 }
 
-/** A file with one column has no separator. The tab comes first for it, because cells rarely contain one. */
-const DELIMITERS = ["\t", ",", ";", "|"];
-/** How far down the header may be. */
-const TITLE_LINES_MAX = 100;
-/** An amount, a date or an id, or several cells that were split at the wrong separator. */
-const LIKE_DATA = /^\W*\d|\d\d|[;\t]/;
 const HEAD_CHARACTERS = 64 * 1024;
 const ROW_CHARACTERS_MAX = 1024 * 1024;
 const COLUMNS_SHOWN_MAX = 30;
@@ -32,37 +28,42 @@ const OTHER_FORMATS: readonly (readonly [start: readonly number[], what: string]
   [[0x25, 0x50, 0x44, 0x46], "a PDF: export it as CSV"],
 ];
 
-export interface ReadOptions {
+export interface ReadOptions extends ChosenLayout {
   /** A column that the header has. */
   readonly column?: string | undefined;
-  /** Receives the lines above the header, before the first row. */
-  readonly onTitle?: ((lines: readonly string[]) => void) | undefined;
+  /** Called before the first row. */
+  readonly onHeader?: ((header: Header) => void) | undefined;
 }
 
 /**
- * Yields the rows in batches, starting with the header. Title rows above it and empty rows are skipped.
+ * Yields the rows in batches, starting with the header. Title rows above it and empty rows are skipped. The rows do not
+ * depend on the size of the pieces in which the bytes arrive.
  * @throws {CsvError}
  */
-export async function* readCsv(
-  bytes: AsyncIterable<Uint8Array>,
-  { column, onTitle }: ReadOptions = {},
-): AsyncGenerator<CsvRow[]> {
+export async function* readCsv(bytes: AsyncIterable<Uint8Array>, options: ReadOptions = {}): AsyncGenerator<CsvRow[]> {
   let pending = "";
-  let layout: Layout | undefined;
+  let position: Position | undefined;
   for await (const { text, isLast } of decoded(bytes)) {
     pending += text;
-    if (layout === undefined) {
+    if (position === undefined) {
       if (pending.length < HEAD_CHARACTERS && !isLast) continue;
-      const lines = pending.split("\n");
-      layout = findHeader(lines.slice(0, TITLE_LINES_MAX), column);
-      onTitle?.(lines.slice(0, layout.rowsBefore));
-      pending = lines.slice(layout.rowsBefore).join("\n");
+      const header = headerOf(pending.slice(0, HEAD_CHARACTERS), options);
+      options.onHeader?.(header);
+      position = { delimiter: SEPARATORS[header.separator], rowsBefore: header.titles.length };
+      pending = pending.slice(header.titles.join("").length);
     }
-    const { rows, rest } = parseRows(pending, layout, isLast);
-    pending = rest;
-    if (pending.length > ROW_CHARACTERS_MAX) throw unclosedQuote(layout.rowsBefore + 1);
+    const { rows, rest, error } = parseRows(pending, position, isLast);
     yield rows;
+    if (error !== undefined) throw error;
+    pending = rest;
   }
+}
+
+function headerOf(head: string, { column, ...chosen }: ReadOptions): Header {
+  const header = findHeader(head, chosen, (name) => column === undefined || foldedName(name) === foldedName(column));
+  if (header !== undefined) return header;
+  if (chosen.headerRow === undefined) throw new CsvError("the file is empty");
+  throw new CsvError(`row ${chosen.headerRow} is empty, or not within the first 64 KiB: choose another header row`);
 }
 
 /** Column names are compared without regard to letter case, spaces, dashes and underscores. */
@@ -116,48 +117,38 @@ function decoderFor(start: Uint8Array) {
   }
 }
 
-interface Layout {
+interface Position {
   readonly delimiter: string;
   /** Number of rows before the text that is parsed next. */
   rowsBefore: number;
 }
 
-/**
- * Finds the header and its separator: the line with the most column names, among those that have `column`. A title may
- * mention the column too, and a data row may have more cells than the header.
- */
-function findHeader(lines: readonly string[], column: string | undefined): Layout {
-  const readings = lines.flatMap((line, rowsBefore) =>
-    DELIMITERS.map((delimiter) => {
-      const cells = Papa.parse<string[]>(line, { delimiter, newline: "\n" }).data[0] ?? [];
-      const names = cells.filter((cell) => cell.trim() !== "");
-      const values = names.filter((name) => LIKE_DATA.test(name)).length;
-      // Values count half. Empty cells count a little, so that "id;;" is read with semicolons.
-      return { delimiter, rowsBefore, names, width: names.length - values / 2 - 0.5 / (cells.length + 1) };
-    }),
-  );
-  readings.sort((a, b) => b.width - a.width);
-  const isWanted = (name: string) => column === undefined || foldedName(name) === foldedName(column);
-  const header = readings.find(({ names }) => names.some(isWanted));
-  if (header !== undefined) return { delimiter: header.delimiter, rowsBefore: header.rowsBefore };
-  const names = readings[0]?.names ?? [];
-  throw names.length === 0 || column === undefined ? new CsvError("the file is empty") : noSuchColumn(column, names);
+interface Parsed {
+  readonly rows: CsvRow[];
+  /** Unless this is the end of the file, the last row may be incomplete, and is returned here. */
+  readonly rest: string;
+  /** About the row that follows `rows`. */
+  readonly error: CsvError | undefined;
 }
 
-/** Unless this is the end of the file, the last row may be incomplete and is returned as `rest`. */
-function parseRows(text: string, layout: Layout, isLast: boolean): { rows: CsvRow[]; rest: string } {
+function parseRows(text: string, position: Position, isLast: boolean): Parsed {
   const steps: Papa.ParseStepResult<string[]>[] = [];
-  Papa.parse<string[]>(text, { delimiter: layout.delimiter, newline: "\n", step: (step) => steps.push(step) });
+  Papa.parse<string[]>(text, { delimiter: position.delimiter, newline: "\n", step: (step) => steps.push(step) });
   const endsLine = text.endsWith("\n");
   const whole = isLast ? steps : steps.slice(0, -1);
   const rows: CsvRow[] = [];
-  for (const [index, { data: cells, errors }] of whole.entries()) {
-    const number = ++layout.rowsBefore;
-    if (errors.length > 0) throw unclosedQuote(number);
+  let end = 0;
+  for (const [index, { data: cells, errors, meta }] of whole.entries()) {
+    const number = ++position.rowsBefore;
+    if (errors.length > 0 || meta.cursor - end > ROW_CHARACTERS_MAX) {
+      return { rows, rest: "", error: unclosedQuote(number) };
+    }
+    end = meta.cursor;
     const isTerminated = endsLine || index < steps.length - 1;
     if (cells.some((cell) => cell.trim() !== "")) rows.push({ number, cells, isTerminated });
   }
-  return { rows, rest: text.slice(whole.at(-1)?.meta.cursor ?? 0) };
+  const rest = text.slice(end);
+  return { rows, rest, error: rest.length > ROW_CHARACTERS_MAX ? unclosedQuote(position.rowsBefore + 1) : undefined };
 }
 
 function unclosedQuote(row: number): CsvError {

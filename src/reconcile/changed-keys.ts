@@ -1,12 +1,11 @@
 /** Collects the rows that may be about a record although their key cell does not name it. */
 import type { Seen } from "./bulk.ts";
 import { detached } from "./files.ts";
-import { type Forms, flagsOf, type KeyOptions, optionsToMatch } from "./record-keys.ts";
-import { type Similarity, SimilarKeys } from "./similar-keys.ts";
+import { FirstVisits } from "./first-visits.ts";
+import { type Forms, flagsOf, type KeyOptions, keysOf, optionsToMatch } from "./record-keys.ts";
+import { type Similarity, SimilarKeys, soleItem } from "./similar-keys.ts";
 import { SpreadsheetKeys } from "./spreadsheet-keys.ts";
 
-/** Most cells that are remembered, so that a cell that is similar to many keys is not searched in each of its rows. */
-const SEARCHED_MAX = 10_000;
 const CELL_SHOWN_MAX = 100;
 
 export interface Subject {
@@ -27,7 +26,6 @@ export interface Doubt {
 }
 
 export function similarKeysOf(subjects: readonly Subject[]): SimilarKeys<Subject> {
-  const keysOf = ({ exact, bare }: Forms) => (bare === undefined ? exact : [...exact, bare]);
   // A file that is not UTF-8 has U+FFFD in place of each accented letter.
   const misread = (key: string) => (/[À-ÿ]/.test(key) ? [key.replace(/[À-ÿ]/g, "\ufffd")] : []);
   return new SimilarKeys(
@@ -38,7 +36,6 @@ export function similarKeysOf(subjects: readonly Subject[]): SimilarKeys<Subject
 }
 
 interface Suspect extends Doubt {
-  readonly length: number;
   /** The records that the cell names exactly. */
   readonly owners: readonly Subject[];
 }
@@ -48,14 +45,13 @@ export class ChangedKeys {
   readonly #options: KeyOptions;
   readonly #spreadsheet: SpreadsheetKeys;
   /** The first cell that is similar to the subject's key and names no record. */
-  readonly #changed = new Map<Subject, Doubt>();
+  readonly #changed = new Map<Subject, Suspect>();
   /** The first cell that names one record, and may as well be the subject's changed key. */
   readonly #shared = new Map<Subject, Suspect>();
-  /** Of the current file: the longest cells that may be cut keys, and the length of its longest key. */
-  readonly #cut = new Map<Subject, Suspect>();
+  /** Of the current file: the length of its longest key cell, and the cells of that length that may be cut keys. */
+  #cut = new Map<Subject, Suspect>();
   #longest = 0;
-  readonly #searched = new Set<string>();
-  readonly #commonParts = new Set<string>();
+  readonly #visits = new FirstVisits<Subject>();
 
   constructor(subjects: readonly Subject[], similar: SimilarKeys<Subject>, options: KeyOptions) {
     this.#similar = similar;
@@ -66,49 +62,44 @@ export class ChangedKeys {
   /** @param row such as `row 7` */
   add(cell: string, row: string, owners: readonly Subject[]): void {
     this.#spreadsheet.add(cell, row);
-    this.#longest = Math.max(this.#longest, cell.length);
-    if (this.#searched.has(cell)) return;
-    let hits = 0;
-    this.#similar.find(cell, (subject, how) => {
-      if (owners.includes(subject)) return;
-      hits++;
-      const suspect = () => {
+    if (cell.length > this.#longest) [this.#longest, this.#cut] = [cell.length, new Map()];
+    this.#similar.find(cell, (subjects, how) => {
+      if (how === "cut" ? cell.length < this.#longest : owners.length > 0 && how !== "same") return;
+      const doubts = how === "cut" ? this.#cut : owners.length === 0 ? this.#changed : this.#shared;
+      for (const subject of this.#visits.of(subjects, doubts, owners)) {
+        if (doubts.has(subject)) continue;
         const hint =
           owners.length === 0 || how === "same" ? optionsToMatch(cell, subject.forms, this.#options) : undefined;
         const note = noteOf(subject, how, cell, row, hint);
-        return { note, hint: matchesWithoutEscapeCodes(hint) ? undefined : hint, length: cell.length, owners };
-      };
-      if (how === "cut") {
-        if (cell.length > (this.#cut.get(subject)?.length ?? 0)) this.#cut.set(subject, suspect());
-      } else if (owners.length === 0 || how === "same") this.#keep(subject, suspect);
+        doubts.set(subject, { note, hint: matchesWithoutEscapeCodes(hint) ? undefined : hint, owners });
+      }
     });
-    if (hits > 1 && this.#searched.size < SEARCHED_MAX) this.#searched.add(detached(cell));
   }
 
   /** Also call this for a key cell that is a text: it may have a second key, or only a part of one. */
   addText(text: string, row: string, owners: readonly Subject[]): void {
-    const keep = (subject: Subject, how: Similarity) => {
-      if (owners.includes(subject) || this.#changed.has(subject)) return;
-      this.#changed.set(subject, { note: noteOf(subject, how, text, row) });
+    const keep = (subjects: readonly Subject[], how: Similarity) => {
+      for (const subject of this.#visits.of(subjects, this.#changed, owners)) {
+        if (!this.#changed.has(subject)) this.#changed.set(subject, { note: noteOf(subject, how, text, row), owners });
+      }
     };
     if (owners.length > 0) this.#similar.findInside(text, keep);
     for (const word of owners.length > 0 ? [] : text.split(/[\s"',;=+()]+/)) {
-      if (!/\d/.test(word) || this.#commonParts.has(word)) continue;
-      const subjects = new Set<Subject>();
-      this.#similar.find(word, (subject, how) => how === "part" && subjects.add(subject));
+      if (!/\d/.test(word)) continue;
+      const parts: (readonly Subject[])[] = [];
+      this.#similar.find(word, (subjects, how) => how === "part" && parts.push(subjects));
       // A part that several keys share, such as a year, is about none of them in particular.
-      if (subjects.size === 1) for (const subject of subjects) keep(subject, "part");
-      else if (subjects.size > 1 && this.#commonParts.size < SEARCHED_MAX) this.#commonParts.add(detached(word));
+      const subject = soleItem(parts);
+      if (subject !== undefined) keep([subject], "part");
     }
   }
 
   endFile(): void {
     for (const [subject, suspect] of this.#cut) {
-      if (suspect.length === this.#longest) this.#keep(subject, () => suspect);
+      const doubts = suspect.owners.length === 0 ? this.#changed : this.#shared;
+      if (!doubts.has(subject)) doubts.set(subject, suspect);
     }
-    this.#cut.clear();
-    this.#searched.clear();
-    this.#longest = 0;
+    [this.#longest, this.#cut] = [0, new Map()];
   }
 
   /** After the last file. A doubt about absence prevents a retry, and one about presence prevents a success. */
@@ -116,7 +107,8 @@ export class ChangedKeys {
     const bySpreadsheet = this.#spreadsheet.doubts();
     // A key that is also in the file unchanged shows that the similar cell belongs to its owner.
     const shared = new Map([...this.#shared].filter(([subject]) => !subject.hasRow));
-    const ofOwners = new Map([...shared.values()].flatMap(({ note, owners }) => owners.map((one) => [one, note])));
+    const byOwners = new Map([...shared.values()].map(({ note, owners }) => [owners, note]));
+    const ofOwners = new Map([...byOwners].flatMap(([owners, note]) => owners.map((one) => [one, note])));
     return {
       absence: (subject) => {
         const note = subject.hasRow ? undefined : bySpreadsheet(subject.record.address.key, false);
@@ -124,13 +116,6 @@ export class ChangedKeys {
       },
       presence: (subject) => bySpreadsheet(subject.record.address.key, true) ?? ofOwners.get(subject),
     };
-  }
-
-  #keep(subject: Subject, suspect: () => Suspect): void {
-    if (this.#changed.has(subject)) return;
-    const found = suspect();
-    if (found.owners.length === 0) this.#changed.set(subject, found);
-    else if (!this.#shared.has(subject)) this.#shared.set(subject, found);
   }
 }
 

@@ -10,6 +10,8 @@ export interface Conditions {
   readonly failedWhere?: Pairs | undefined;
   /** Values that only announce a try, whose outcome is in another row. */
   readonly startedWhere?: Pairs | undefined;
+  /** Values that leave their row undecided, even a plain word for success. */
+  readonly undecidedWhere?: Pairs | undefined;
   /** No column without a condition is a status. */
   readonly allSucceeded?: boolean | undefined;
 }

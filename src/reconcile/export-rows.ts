@@ -38,6 +38,7 @@ export class ExportRows {
   readonly namedIndexes: readonly number[];
   /** True if `where` names no column that is known as a status or a type. Then any other column may be one. */
   readonly isUnsure: boolean;
+  readonly #undecided: readonly (readonly [index: number, value: string])[];
   readonly #result: number | undefined;
   readonly #meaningOf: (values: readonly string[]) => Meaning;
   /** By a row's meaning: the columns without a condition that could contradict it. */
@@ -53,16 +54,21 @@ export class ExportRows {
     this.#result = columns.resultColumn === undefined ? undefined : columnIndex(header, columns.resultColumn);
     this.namedIndexes = named.map(({ column }) => columnIndex(header, column));
     this.#meaningOf = rowMeaning(named);
+    const { undecidedWhere = [] } = columns;
+    this.#undecided = undecidedWhere.map(([column, value]) => [columnIndex(header, column), foldedValue(value)]);
     const roles = header.map(roleOf);
     const selecting = this.namedIndexes.filter((_, at) => named[at]?.happened.size);
     const lacksRole = (index: number, indexes: readonly number[]) =>
       roles[index] !== undefined && !indexes.some((other) => roles[other] === roles[index]);
     this.isUnsure = !selecting.some((index) => roles[index] !== undefined);
     const others = [...header.keys()].filter((index) => index !== this.keyIndex && !selecting.includes(index));
+    // Beside a status column, a cell under no name is somebody's remark.
+    const mayBeStatus = (index: number) =>
+      index !== this.#result && !(header[index]?.trim() === "" && header.some(isAlwaysStatus));
     this.#unnamed = {
       happened: columns.allSucceeded
         ? []
-        : others.filter((index) => lacksRole(index, selecting) || (this.isUnsure && index !== this.#result)),
+        : others.filter((index) => lacksRole(index, selecting) || (this.isUnsure && mayBeStatus(index))),
       // A refund that was declined says nothing against the charge.
       failed: others.filter((index) => roles[index] === "type" && lacksRole(index, this.namedIndexes)),
     };
@@ -90,18 +96,21 @@ export class ExportRows {
       if (!NOT_UTF8.test(cell)) return cell;
       throw new CsvError(`row ${number}, column "${header[index]}" is not UTF-8 text: save the file as CSV UTF-8`);
     };
+    const values = this.namedIndexes.map((index) => foldedValue(cellAt(index)));
+    const isUndecided = this.#undecided.some(([index, value]) => foldedValue(cells[index] ?? "") === value);
     return {
       cells,
       key: cellAt(keyIndex),
       result: this.#result === undefined ? "" : stripAnsi(cellAt(this.#result)),
-      meaning: this.#meaningOf(this.namedIndexes.map((index) => foldedValue(cellAt(index)))),
+      meaning: isUndecided ? "undecided" : this.#meaningOf(values),
       isCutOff: !isTerminated && cells.length < header.length,
     };
   }
 
   /** The row's cells in the columns that the conditions name. */
   namedCells({ cells }: ExportRow): Cell[] {
-    return this.namedIndexes.map((index) => this.#cell(cells, index));
+    const indexes = new Set([...this.namedIndexes, ...this.#undecided.map(([index]) => index)]);
+    return [...indexes].map((index) => this.#cell(cells, index));
   }
 
   /**

@@ -31,3 +31,25 @@ export function hasEarlierDoubt(record: {
 }): boolean {
   return record.maybeExecuted === true && (record.state === "RETRYABLE" || record.state === "DEAD_LETTERED");
 }
+
+interface Unfinished {
+  readonly state: string;
+  readonly hold?: string | undefined;
+  readonly maybeExecuted?: boolean | undefined;
+}
+
+/** False only if every attempt has reported that it had no effect. The API's field covers only earlier attempts. */
+export function mayHaveHappened({ state, maybeExecuted }: Unfinished): boolean {
+  return state !== "RETRYABLE" || maybeExecuted === true;
+}
+
+/** For a sheet, whose reader may not know the states. */
+export function outcomeOf(record: Unfinished): string {
+  if (record.state === "IN_PROGRESS") return "running";
+  return mayHaveHappened(record) ? "unknown: may have happened" : "not completed";
+}
+
+/** True if no retry runs the effect until an operator decides. */
+export function isHeld({ state, hold }: Unfinished): boolean {
+  return state === "DEAD_LETTERED" || (state === "UNKNOWN" && hold !== "NOT_HELD");
+}

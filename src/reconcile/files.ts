@@ -2,29 +2,34 @@
 import { sha256 } from "@noble/hashes/sha2.js";
 import { bytesToHex } from "@noble/hashes/utils.js";
 import stripAnsi from "strip-ansi";
-import { CsvError, type CsvRow, type ReadOptions, readCsv } from "../csv/read.ts";
+import type { ChosenLayout, Header, Layout } from "../csv/layout.ts";
+import { CsvError, type CsvRow, readCsv } from "../csv/read.ts";
 
 const ESC = "\x1b";
 /** The start of anything but a whole color, or what `grep` and `tput` send with one. */
 const OTHER_CODE = new RegExp(String.raw`${ESC}(?!\[[\d:;]*[mK]|\(B)`);
 
-export interface ExportFile {
+export interface ExportFile extends ChosenLayout {
   readonly name: string;
   /** When it was last written, in milliseconds since 1970, if that is known. */
   readonly savedAt?: number | undefined;
   readonly bytes: () => AsyncIterable<Uint8Array>;
 }
 
+export interface ReadFile extends Layout {
+  readonly sha256: string;
+}
+
 /**
  * Passes the header to `open`, and each further row to the function that `open` returns.
- * @returns the SHA-256 of the file
+ * @param column the key column, if it is known
  * @throws {CsvError} which names the file
  */
 export async function readFile(
   file: ExportFile,
-  options: ReadOptions,
-  open: (header: readonly string[]) => (row: CsvRow) => void,
-): Promise<string> {
+  column: string | undefined,
+  open: (names: readonly string[], header: Header) => (row: CsvRow) => void,
+): Promise<ReadFile> {
   const digest = sha256.create();
   async function* hashed(): AsyncGenerator<Uint8Array> {
     for await (const chunk of file.bytes()) {
@@ -33,18 +38,45 @@ export async function readFile(
     }
   }
   let add: ((row: CsvRow) => void) | undefined;
+  let header: Header | undefined;
   try {
-    for await (const rows of readCsv(hashed(), options)) {
+    for await (const rows of readCsv(hashed(), { ...file, column, onHeader: (found) => (header = found) })) {
       for (const row of rows) {
         rejectOtherCodes(row);
-        if (add === undefined) add = open(row.cells.map((cell) => detached(stripAnsi(cell))));
-        else add(row);
+        if (add !== undefined) add(row);
+        else if (header)
+          add = open(
+            row.cells.map((cell) => detached(stripAnsi(cell))),
+            header,
+          );
       }
     }
   } catch (error) {
-    throw error instanceof CsvError ? new CsvError(`${file.name}: ${error.message}`, { cause: error }) : error;
+    throw named(error, file, header);
   }
-  return bytesToHex(digest.digest());
+  const { headerRow, separator } = header as Header; // a file without one was rejected
+  return { headerRow, separator, sha256: bytesToHex(digest.digest()) };
+}
+
+/** How {@link readFile} would read the file. It reads only the start. @throws {CsvError} */
+export async function layoutOf(file: ExportFile, column: string | undefined): Promise<Layout> {
+  let header: Header | undefined;
+  const rows = readCsv(file.bytes(), { ...file, column, onHeader: (found) => (header = found) });
+  await rows.next();
+  await rows.return(undefined);
+  const { headerRow, separator } = header as Header; // a file without one was rejected
+  return { headerRow, separator };
+}
+
+/** A wrong layout can cause any error, so the message has it. */
+function named(error: unknown, { name }: ExportFile, layout: Layout | undefined): unknown {
+  if (!(error instanceof CsvError)) return error;
+  const how = layout === undefined ? "" : ` (${layoutText(layout)})`;
+  return new CsvError(`${name}: ${error.message}${how}`, { cause: error });
+}
+
+export function layoutText({ headerRow, separator }: Layout): string {
+  return `header row ${headerRow}, separator ${separator}`;
 }
 
 /**

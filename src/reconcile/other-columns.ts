@@ -5,19 +5,16 @@ import { foldedName } from "../csv/read.ts";
 import type { Doubt, Subject } from "./changed-keys.ts";
 import { foldedValue, meaningOfValue, type NamedValues } from "./conditions.ts";
 import type { ExportRows } from "./export-rows.ts";
-import { detached } from "./files.ts";
-import { type KeyIndex, type KeyOptions, optionsToMatch } from "./record-keys.ts";
-import type { Similarity, SimilarKeys } from "./similar-keys.ts";
+import { FirstVisits } from "./first-visits.ts";
+import { type KeyIndex, type KeyOptions, optionsToMatch, SHORT_NUMBER } from "./record-keys.ts";
+import { type Similarity, type SimilarKeys, soleItem } from "./similar-keys.ts";
 import { unwrapped, withoutNumberFormat } from "./spreadsheet.ts";
 import { isAmountName, isId } from "./status-columns.ts";
 
-/** Most cells of a column that are remembered because they resemble several keys. */
-const SEARCHED_MAX = 1000;
 /** Fewer characters occur in any id by chance. */
 const DISTINCT_MIN = 4;
 const DOWNSTREAM_KEY_LENGTH = 64;
 
-const SHORT_NUMBER = /^\d{1,6}$/;
 const NUMBER = /^[-+(]?\d[\d.,'’\s]*(E[+-]?\d\d?)?\)?$/i;
 /** Has a currency sign or cents. `1002.00` is not among them, because a spreadsheet may have made it of a key. */
 const MONEY = /^[-+(]?(\p{Sc}\s?-?\d[\d.,'’\s]*|\d[\d.,'’\s]*(\p{Sc}|[.,](?!00$)\d\d(\s?[A-Z]{3})?))\)?$/u;
@@ -32,15 +29,16 @@ interface Column {
   hasMoney: boolean;
   hasText: boolean;
   /** Hits in cells that are only a number. They count unless the column turns out to hold amounts. */
-  readonly inNumbers: Map<Subject, Doubt>;
-  /** Cells that would have many hits again. */
-  readonly searched: Set<string>;
+  readonly inNumbers: Doubts;
   /** The cell that was searched last. Most cells equal the one above them. */
   last: string;
 }
 
+/** By whether their row failed. */
+type Doubts = Readonly<Record<"open" | "failed", Map<Subject, Doubt>>>;
+
 /** The records whose key a cell contains, and those of whose key it is a part. A record may be listed twice. */
-type Hits = Readonly<Record<"whole" | "partial", readonly Subject[]>>;
+type Hits = Readonly<Record<"whole" | "partial", readonly (readonly Subject[])[]>>;
 
 const NO_HITS: Hits = { whole: [], partial: [] };
 
@@ -57,8 +55,10 @@ export class OtherColumns {
   readonly #index: KeyIndex<Subject>;
   readonly #similar: SimilarKeys<Subject>;
   readonly #options: KeyOptions;
-  readonly #inOpenRows = new Map<Subject, Doubt>();
-  readonly #inFailedRows = new Map<Subject, Doubt>();
+  readonly #doubts: Doubts = { open: new Map(), failed: new Map() };
+  readonly #visits = new FirstVisits<Subject>();
+  /** Those in which short keys were passed over. */
+  readonly #visitsOfIds = new FirstVisits<Subject>();
   /** Undefined in place of the key column. */
   #columns: readonly (Column | undefined)[] = [];
 
@@ -75,8 +75,7 @@ export class OtherColumns {
       hasAmountName: isAmountName(name),
       hasMoney: false,
       hasText: false,
-      inNumbers: new Map(),
-      searched: new Set(),
+      inNumbers: { open: new Map(), failed: new Map() },
       last: "",
     });
     this.#columns = header.map((name, at) => (at === keyIndex ? undefined : columnOf(name)));
@@ -86,22 +85,23 @@ export class OtherColumns {
     for (let at = 0; at < this.#columns.length; at++) {
       const column = this.#columns[at];
       const cell = row.cells[at] ?? "";
-      if (column === undefined || cell === column.last || cell === "") continue;
-      if (column.searched.size === 0 || !column.searched.has(cell)) this.#addCell(cell, column, row);
+      if (column !== undefined && cell !== column.last && cell !== "") this.#addCell(cell, column, row);
     }
   }
 
   endFile(): void {
     for (const { inNumbers, hasMoney, hasText } of this.#columns.filter((one) => one !== undefined)) {
       if (hasMoney && !hasText) continue;
-      for (const [subject, doubt] of inNumbers)
-        if (!this.#inOpenRows.has(subject)) this.#inOpenRows.set(subject, doubt);
+      for (const kind of ["open", "failed"] as const) {
+        const doubts = this.#doubts[kind];
+        for (const [subject, doubt] of inNumbers[kind]) if (!doubts.has(subject)) doubts.set(subject, doubt);
+      }
     }
   }
 
   /** After the last file: why the record must not be released, if so. */
   doubt(subject: Subject): Doubt | undefined {
-    return this.#inOpenRows.get(subject) ?? (subject.hasRow ? undefined : this.#inFailedRows.get(subject));
+    return this.#doubts.open.get(subject) ?? (subject.hasRow ? undefined : this.#doubts.failed.get(subject));
   }
 
   #addCell(cell: string, column: Column, row: SearchedRow): void {
@@ -112,35 +112,31 @@ export class OtherColumns {
     const isNumber = isMoney || NUMBER.test(plain);
     column.hasMoney ||= isMoney;
     column.hasText ||= !isNumber && /\p{L}/u.test(text);
+    const kind = row.hasFailed ? "failed" : "open";
     const exact = this.#index.get(text);
     if (exact.length > 0 && !SHORT_NUMBER.test(text)) {
-      this.#keep(row.hasFailed ? this.#inFailedRows : this.#inOpenRows, exact, text, column, row);
+      this.#keep(this.#doubts[kind], this.#visits.of(exact, this.#doubts[kind], row.owners), text, column, row);
     }
-    if (row.hasFailed) return;
     const isStatus = column.named !== undefined && meaningOfValue(column.named, foldedValue(cell)) !== "undecided";
     const isSkipped = isStatus || isMoney || (isNumber && column.hasAmountName) || TIMESTAMP.test(plain);
     const { whole, partial } = isSkipped ? NO_HITS : this.#find(isNumber ? withoutNumberFormat(plain) : text);
-    // A part that several keys share, such as a shop's number, is about none of them in particular.
-    const isCommon = partial.some((subject) => subject !== partial[0]);
-    const found = isCommon || partial.length === 0 ? whole : [...whole, ...partial];
-    if (found.length > 0) {
-      this.#keep(
-        isNumber ? column.inNumbers : this.#inOpenRows,
-        row.owners.length > 0 ? whole : found,
-        text,
-        column,
-        row,
-      );
+    const doubts = (isNumber ? column.inNumbers : this.#doubts)[kind];
+    for (const subjects of whole) {
+      const isInId = text.length < DOWNSTREAM_KEY_LENGTH && isId(text.toLowerCase());
+      const found = (isInId ? this.#visitsOfIds : this.#visits).of(subjects, doubts, row.owners);
+      this.#keep(doubts, isInId ? found.filter(isDistinct) : found, text, column, row);
     }
-    // In a row without these owners, the same cell would count.
-    if (row.owners.length > 0 && found.length + exact.length > 0) return;
-    column.last = cell;
-    if (isCommon && column.searched.size < SEARCHED_MAX) column.searched.add(detached(cell));
+    // A part that several keys share, such as a shop's number, is about none of them in particular.
+    const sole = soleItem(partial);
+    const isOpen = !row.hasFailed && row.owners.length === 0;
+    if (sole !== undefined && isOpen) this.#keep(doubts, [sole], text, column, row);
+    // In a row that did not fail, or lacks these owners, the same cell would count for more.
+    if (isOpen || (sole === undefined && whole.length + exact.length === 0)) column.last = cell;
   }
 
   #keep(doubts: Map<Subject, Doubt>, found: readonly Subject[], text: string, column: Column, row: SearchedRow): void {
     for (const subject of found) {
-      if (row.owners.includes(subject) || doubts.has(subject)) continue;
+      if (doubts.has(subject)) continue;
       const options = optionsToMatch(text, subject.forms, this.#options);
       const note = `${row.place} ${options ? "has" : "may have"} this key in another column, "${column.name}"`;
       doubts.set(subject, { note, hint: options && { ...options, keyColumn: column.name } });
@@ -148,11 +144,10 @@ export class OtherColumns {
   }
 
   #find(text: string): Hits {
-    const whole: Subject[] = [];
-    const partial: Subject[] = [];
-    const found = (subject: Subject, how: Similarity) => {
-      if (how === "part") partial.push(subject);
-      else if (how !== "cut" && !isInIdByChance(subject, text)) whole.push(subject);
+    const whole: (readonly Subject[])[] = [];
+    const partial: (readonly Subject[])[] = [];
+    const found = (subjects: readonly Subject[], how: Similarity) => {
+      if (how !== "cut") (how === "part" ? partial : whole).push(subjects);
     };
     // A word or a small count, such as `charge` or `2`, is a part of a key by chance.
     if (text.length >= DISTINCT_MIN && /\d/.test(text)) this.#similar.find(text, found);
@@ -161,8 +156,7 @@ export class OtherColumns {
   }
 }
 
-/** True for the key `2` in `ch_2`. */
-function isInIdByChance({ record, forms }: Subject, text: string): boolean {
-  const isShort = (forms.bare ?? record.address.key).length < DISTINCT_MIN;
-  return isShort && text.length < DOWNSTREAM_KEY_LENGTH && isId(text.toLowerCase());
+/** False for the key `2`, which is in the id `ch_2` by chance. */
+function isDistinct({ record, forms }: Subject): boolean {
+  return (forms.bare ?? record.address.key).length >= DISTINCT_MIN;
 }

@@ -6,6 +6,8 @@ import type { Seen } from "./bulk.ts";
 import { ChangedKeys, type Doubt, type Subject, similarKeysOf } from "./changed-keys.ts";
 import type { NamedValues } from "./conditions.ts";
 import type { ExportRows } from "./export-rows.ts";
+import { FirstVisits } from "./first-visits.ts";
+import { type FileStart, Mentions } from "./mentions.ts";
 import { OtherColumns, type SearchedRow } from "./other-columns.ts";
 import { formsOf, KeyIndex, type KeyOptions } from "./record-keys.ts";
 
@@ -16,6 +18,9 @@ export class OuterKeys {
   readonly #index: KeyIndex<Subject>;
   readonly #changedKeys: ChangedKeys;
   readonly #otherColumns: OtherColumns;
+  readonly #mentions: Mentions;
+  readonly #visits = new FirstVisits<Subject>();
+  readonly #hasInnerCall = new WeakMap<readonly Subject[], boolean>();
 
   constructor(records: readonly Seen[], options: KeyOptions) {
     for (const { parent: address } of records) {
@@ -28,18 +33,27 @@ export class OuterKeys {
     this.#index = new KeyIndex(subjects, ({ forms }) => forms.exact, options);
     this.#changedKeys = new ChangedKeys(subjects, similar, options);
     this.#otherColumns = new OtherColumns(this.#index, similar, options);
+    this.#mentions = new Mentions(subjects, similar);
   }
 
-  startFile(rows: ExportRows, named: readonly NamedValues[]): void {
+  startFile(rows: ExportRows, named: readonly NamedValues[], start: FileStart): void {
     this.#otherColumns.startFile(rows, named);
+    this.#mentions.startFile(start);
   }
 
   add(keyCell: string, row: SearchedRow): void {
+    if (this.#outer.size === 0) return;
+    const hasInnerCall = this.#hasInnerCall.get(row.owners) ?? row.owners.some(({ record }) => record.parent);
+    this.#hasInnerCall.set(row.owners, hasInnerCall);
     // The row of one inner call says nothing about the others.
-    if (this.#outer.size === 0 || row.owners.some(({ record }) => record.parent)) return;
+    if (hasInnerCall) return;
     const { key, items, text } = this.#index.match(keyCell);
-    for (const outer of items) if (!this.#firstRows.has(outer)) this.#firstRows.set(outer, row.place);
-    const owners = [...row.owners, ...items];
+    for (const outer of this.#visits.of(items, this)) {
+      if (!this.#firstRows.has(outer)) this.#firstRows.set(outer, row.place);
+    }
+    // The row's own records are no outer ones here, so it only matters whether it has any.
+    const owners = items.length > 0 ? items : row.owners;
+    this.#mentions.addRow(row.cells, row.place);
     this.#otherColumns.add({ ...row, owners });
     if (key !== "") this.#changedKeys.add(key, row.place, owners);
     if (text !== undefined) this.#changedKeys.addText(text, row.place, owners);
@@ -57,7 +71,7 @@ export class OuterKeys {
       const outer = parent && this.#outer.get(JSON.stringify(parent));
       if (outer === undefined || hasRow) return undefined;
       const row = this.#firstRows.get(outer);
-      if (!row && !absence(outer) && !this.#otherColumns.doubt(outer)) return undefined;
+      if (!(row ?? absence(outer) ?? this.#otherColumns.doubt(outer) ?? this.#mentions.doubt(outer))) return undefined;
       const has = row ? `${row} has` : "a row may have";
       return { note: `${has} the key of its outer record, ${outer.record.address.key}, which can make several calls` };
     };

@@ -1,12 +1,16 @@
 /** Compares unknown records with a provider's CSV export, for the CLI and the console. It changes nothing itself. */
 import { utcText } from "../base/clock.ts";
+import type { Layout } from "../csv/layout.ts";
 import { CsvError, type CsvRow, foldedName } from "../csv/read.ts";
+import { SEPARATORS } from "../csv/separators.ts";
 import type { Seen } from "./bulk.ts";
-import { ChangedKeys, type Doubt, type KeyHint, type Subject, similarKeysOf } from "./changed-keys.ts";
+import { ChangedKeys, type KeyHint, similarKeysOf } from "./changed-keys.ts";
 import { foldedValue, type NamedValues, namedValues } from "./conditions.ts";
 import { digitsLost, Evidence, type Place, type RetryOptions } from "./evidence.ts";
 import { type Cell, type Columns, type ExportRow, ExportRows } from "./export-rows.ts";
-import { type ExportFile, readFile } from "./files.ts";
+import { type ExportFile, layoutOf, type ReadFile, readFile } from "./files.ts";
+import { FirstVisits } from "./first-visits.ts";
+import { Mentions } from "./mentions.ts";
 import { OtherColumns } from "./other-columns.ts";
 import { OuterKeys } from "./outer-keys.ts";
 import { MARGIN_MS_DEFAULT } from "./period.ts";
@@ -14,7 +18,6 @@ import { formsOf, KeyIndex, type KeyOptions } from "./record-keys.ts";
 import { type RepeatedKey, RepeatedKeys } from "./repeated-keys.ts";
 import { isErrorValue, isScientific } from "./spreadsheet.ts";
 import { isPlainSuccess, isTypeColumn, type Role, roleOf, roleOfValues } from "./status-columns.ts";
-import { doubtsInTitle } from "./title-lines.ts";
 import { type ColumnValues, ValueCounts } from "./value-counts.ts";
 
 export interface ReconcileOptions extends Columns, KeyOptions, RetryOptions {
@@ -40,9 +43,8 @@ interface Missing extends Noted {
   readonly retry: boolean;
 }
 
-interface ComparedFile {
+interface ComparedFile extends ReadFile {
   readonly name: string;
-  readonly sha256: string;
   readonly rows: number;
 }
 
@@ -102,17 +104,25 @@ export async function reconcile(
 export async function keyColumnsOf(
   records: readonly Seen[],
   file: ExportFile,
-  options: KeyOptions,
+  options: KeyOptions & { readonly keyColumn?: string | undefined },
 ): Promise<{ readonly column: string; readonly matches: number }[]> {
   const index = new KeyIndex(records, ({ address }) => formsOf(address, options.part).exact, options);
   let columns: { column: string; matches: number }[] = [];
-  await readFile(file, {}, (header) => {
+  await readFile(file, options.keyColumn, (header) => {
     columns = header.map((name) => ({ column: name.trim(), matches: 0 }));
     return ({ cells }) => {
       for (const [at, column] of columns.entries()) if (index.match(cells[at] ?? "").items.length) column.matches++;
     };
   });
   return columns.filter(({ column }) => column !== "");
+}
+
+/** How {@link reconcile} would read each file. Undefined for a file that it would reject. */
+export function layoutsOf(
+  files: readonly ExportFile[],
+  keyColumn: string | undefined,
+): Promise<(Layout | undefined)[]> {
+  return Promise.all(files.map((file) => layoutOf(file, keyColumn).catch(() => undefined)));
 }
 
 function checkPeriod(savedAt: number, { retryMissing }: ReconcileOptions): void {
@@ -137,7 +147,8 @@ class Comparison {
   readonly #outerKeys: OuterKeys;
   readonly #values: ValueCounts;
   readonly #repeated = new RepeatedKeys();
-  readonly #inTitles = new Map<Subject, Doubt>();
+  readonly #mentions: Mentions;
+  readonly #visits = new FirstVisits<Evidence>();
   readonly #files: ComparedFile[] = [];
   /** By folded name: a cell of each column that no condition covers, preferably one with a value. */
   readonly #unexplained = new Map<string, Cell>();
@@ -154,6 +165,7 @@ class Comparison {
     const similar = similarKeysOf(this.#all);
     this.#changedKeys = new ChangedKeys(this.#all, similar, options);
     this.#otherColumns = new OtherColumns(this.#index, similar, options);
+    this.#mentions = new Mentions(this.#all, similar);
     this.#outerKeys = new OuterKeys(records, options);
   }
 
@@ -161,14 +173,14 @@ class Comparison {
     const { name } = file;
     let count = 0;
     this.#repeated.startFile(name);
-    const onTitle = (lines: readonly string[]) => {
-      for (const [subject, doubt] of doubtsInTitle(lines, this.#all, name)) this.#inTitles.set(subject, doubt);
-    };
-    const sha256 = await readFile(file, { column: this.#options.keyColumn, onTitle }, (header) => {
+    const read = await readFile(file, this.#options.keyColumn, (header, layout) => {
       const rows = new ExportRows(header, this.#options, this.#named);
       const countValues = this.#values.counterFor(header);
       this.#otherColumns.startFile(rows, this.#named);
-      this.#outerKeys.startFile(rows, this.#named);
+      const separator = SEPARATORS[layout.separator];
+      const start = { file: name, skipped: [...layout.titles, header.join(separator)], separator };
+      this.#mentions.startFile(start);
+      this.#outerKeys.startFile(rows, this.#named, start);
       return (csvRow: CsvRow) => {
         const row = rows.read(csvRow);
         if (row === undefined) return;
@@ -176,18 +188,14 @@ class Comparison {
         const { number } = csvRow;
         if (this.#hasSeveralFiles && this.#repeated.isInEarlierFile(row.cells, number)) return;
         const place = { file: name, row: number, text: `row ${number}${this.#hasSeveralFiles ? ` of ${name}` : ""}` };
-        const unknown = this.#add(row, rows, place).filter(({ record }) => record.state === "UNKNOWN");
-        if (!row.isCutOff)
-          countValues(
-            row.cells,
-            unknown.map(({ number }) => number),
-          );
+        const matches = this.#add(row, rows, place);
+        if (!row.isCutOff) countValues(row.cells, matches);
       };
     });
     this.#changedKeys.endFile();
     this.#otherColumns.endFile();
     this.#outerKeys.endFile();
-    this.#files.push({ name, sha256, rows: count });
+    this.#files.push({ name, ...read, rows: count });
   }
 
   /** @returns the records that the row names */
@@ -200,6 +208,7 @@ class Comparison {
       throw new CsvError(`the file ends in the middle of row ${place.row}: download it again`);
     }
     const searched = { cells: row.cells, place: place.text, owners: matches, hasFailed: rows.hasFailed(row) };
+    this.#mentions.addRow(row.cells, place.text);
     this.#otherColumns.add(searched);
     this.#outerKeys.add(row.key, searched);
     if (key === "" || (matches.length === 0 && isErrorValue(key))) {
@@ -209,7 +218,9 @@ class Comparison {
     if (matches.length === 0 && isScientific(key)) throw digitsLost(place.row, "key", key);
     this.#changedKeys.add(key, place.text, matches);
     if (text !== undefined) this.#changedKeys.addText(text, place.text, matches);
-    for (const evidence of matches) {
+    // Records that share a key stay undecided, so another row of the same kind changes nothing for them.
+    const kind = matches.length > 1 && `${row.meaning} ${rows.unexplainedCells(row).length > 0}`;
+    for (const evidence of this.#visits.of(matches, kind)) {
       for (const cell of evidence.add({ place, row, rows, records: matches.length })) {
         if (!this.#unexplained.get(foldedName(cell.column))?.value)
           this.#unexplained.set(foldedName(cell.column), cell);
@@ -241,7 +252,7 @@ class Comparison {
         doubts.absence(evidence) ??
         this.#otherColumns.doubt(evidence) ??
         outerDoubt(evidence) ??
-        this.#inTitles.get(evidence);
+        this.#mentions.doubt(evidence);
       const doubtsAbsence = absence?.note;
       const doubtsPresence = doubts.presence(evidence);
       const verdict = evidence.verdict({ ...options, savedAt, doubtsAbsence, doubtsPresence, counts });
@@ -254,9 +265,7 @@ class Comparison {
       } else if (verdict.kind === "missing") missing.push({ record, note: verdict.note, retry: verdict.retry });
       else if (verdict.kind !== "other") ({ failed, undecided })[verdict.kind].push({ record, note: verdict.note });
     }
-    const columns = this.#values.list(this.#named, (column, value) => {
-      return !options.where?.length && found.length > 0 && (options.allSucceeded || isPlainSuccess(column, value));
-    });
+    const columns = this.#values.list(this.#named, (column, value) => found.length > 0 && this.#passes(column, value));
     const byValues = this.#columnsByValues(columns);
     // An export with only payments says nothing about refunds, so a success needs `where` even for a single type.
     const deciding = columns.filter((one) => byValues.includes(one) || (found.length > 0 && this.#isType(one)));
@@ -289,6 +298,16 @@ class Comparison {
     };
     this.#check(result);
     return { ...result, warnings: this.#warnings(result, withFailure) };
+  }
+
+  /** True if a row can count as happened with this folded value, although `where` does not name its column. */
+  #passes(column: string, value: string): boolean {
+    const { where = [], undecidedWhere = [], allSucceeded } = this.#options;
+    const isUndecided = undecidedWhere.some(
+      (pair) => foldedName(pair[0]) === foldedName(column) && foldedValue(pair[1]) === value,
+    );
+    if (isUndecided || this.#isSelecting(column)) return false;
+    return (allSucceeded && where.length === 0) || isPlainSuccess(column, value);
   }
 
   /** The columns whose values show a type. Also those that show a status, if only a type column is known by name. */

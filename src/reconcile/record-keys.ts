@@ -3,6 +3,7 @@
 import stripAnsi from "strip-ansi";
 import type { Address } from "./bulk.ts";
 import { downstreamKeyOf } from "./downstream-key.ts";
+import { has } from "./first-visits.ts";
 import { unwrapped } from "./spreadsheet.ts";
 import { wholeWords } from "./whole-words.ts";
 
@@ -19,6 +20,9 @@ export interface KeyOptions {
 const SCOPED = /^[\da-f]{32}(?:\.\d)?:(.+)$/s;
 /** Two clients do not choose such a key by chance. */
 const RANDOM = /[\da-f]{8}(-?[\da-f]{4}){3}-?[\da-f]{12}/i;
+
+/** Any amount, date or count may be such a key by chance. */
+export const SHORT_NUMBER = /^\d{1,6}$/;
 
 const NONE: readonly never[] = [];
 
@@ -43,6 +47,10 @@ export function formsOf(address: Address, part: string | undefined): Forms {
   return forms;
 }
 
+export function keysOf({ exact, bare }: Forms): readonly string[] {
+  return bare === undefined ? exact : [...exact, bare];
+}
+
 export function append<Item>(lists: Map<string, Item[]>, key: string, item: Item): void {
   const list = lists.get(key);
   if (list === undefined) lists.set(key, [item]);
@@ -56,10 +64,10 @@ export class KeyIndex<Item> {
   readonly #lengths = new Set<number>();
   readonly #options: KeyOptions;
 
-  constructor(items: readonly Item[], keysOf: (item: Item) => readonly string[], options: KeyOptions) {
+  constructor(items: readonly Item[], keysOfItem: (item: Item) => readonly string[], options: KeyOptions) {
     this.#options = options;
     for (const item of items) {
-      for (const key of keysOf(item)) append(this.#items, this.#folded(key), item);
+      for (const key of new Set(keysOfItem(item).map((one) => this.#folded(one)))) append(this.#items, key, item);
     }
     for (const key of this.#items.keys()) this.#lengths.add(key.length);
   }
@@ -75,7 +83,14 @@ export class KeyIndex<Item> {
     const keys = wholeWords(key, this.#lengths, (word) => this.#items.has(word));
     // An empty JSON field is `{}` or `[]`.
     const first = keys[0] ?? (/[\p{L}\p{N}]/u.test(key) ? key : "");
-    return { key: first, items: [...new Set(keys.flatMap((one) => this.get(one)))], text: key };
+    return { key: first, items: this.#union(keys), text: key };
+  }
+
+  /** Returns a stored list if it has all of the items, because copying a long one for each row would be quadratic. */
+  #union(keys: readonly string[]): readonly Item[] {
+    const [longest = NONE, ...others] = keys.map((key) => this.get(key)).sort((a, b) => b.length - a.length);
+    const more = others.flat().filter((item) => !has(longest, item));
+    return more.length === 0 ? longest : [...longest, ...new Set(more)];
   }
 
   get(key: string): readonly Item[] {

@@ -3,6 +3,8 @@
  * its punctuation, add a prefix or a suffix, keep only a part, or cut it at a length limit. Such a cell is never
  * matched with a record: it only prevents the conclusion that the provider does not have it.
  */
+import { detached } from "./files.ts";
+import { SHORT_LIST_MAX } from "./first-visits.ts";
 import { KeyFilter } from "./key-filter.ts";
 import { append } from "./record-keys.ts";
 
@@ -12,6 +14,8 @@ const DISTINCT_LENGTH = 16;
 const LIMIT_MIN = 10;
 /** A word that changes between letters and digits more often is an id, in which any number occurs by chance. */
 const RUNS_MAX = 4;
+/** Most searches whose result is remembered. */
+const SEARCHES_MAX = 100_000;
 
 /**
  * `same`: only letter case, accents or punctuation differ. `longer`: the cell contains the key. `part`: the key
@@ -31,7 +35,11 @@ interface Entry<Item> extends Shape {
   readonly item: Item;
 }
 
-type OnFound<Item> = (item: Item, how: Similarity) => void;
+/** The same search passes the same list again if it is long, as `FirstVisits` needs. */
+type OnFound<Item> = (items: readonly Item[], how: Similarity) => void;
+
+/** The keys of which a text is a part. */
+type Around<Item> = Readonly<Record<"part" | "cut", Item[]>>;
 
 function shapeOf(key: string): Shape {
   const isAscii = /^[ -~]*$/.test(key);
@@ -92,7 +100,7 @@ const byEnd: Order = (a, b) => {
 
 export class SimilarKeys<Item> {
   readonly #filter = new KeyFilter();
-  readonly #byText = new Map<string, Entry<Item>[]>();
+  readonly #byText = new Map<string, Item[]>();
   readonly #byRun = new Map<string, Entry<Item>[]>();
   readonly #shortLengths = new Set<number>();
   readonly #longLengths = new Set<number>();
@@ -100,6 +108,8 @@ export class SimilarKeys<Item> {
   readonly #starts = new Set<number>();
   readonly #byStart: readonly Entry<Item>[];
   readonly #byEnd: readonly Entry<Item>[];
+  /** The searches that went through many keys. */
+  readonly #searches = new Map<string, Around<Item>>();
 
   constructor(keys: Iterable<readonly [key: string, item: Item]>) {
     const entries: Entry<Item>[] = [];
@@ -109,7 +119,7 @@ export class SimilarKeys<Item> {
       const entry = { text, bounds: bounds.slice(), item }; // the copy has no spare capacity
       entries.push(entry);
       this.#filter.add(text, DISTINCT_LENGTH);
-      append(this.#byText, text, entry);
+      append(this.#byText, text, item);
       if (bounds.length > 2) for (const run of new Set(runsOf(entry))) append(this.#byRun, run, entry);
       (text.length < DISTINCT_LENGTH ? this.#shortLengths : this.#longLengths).add(text.length);
       if (text.length >= DISTINCT_LENGTH) this.#starts.add(hashAt(text, 0));
@@ -118,7 +128,7 @@ export class SimilarKeys<Item> {
     this.#byEnd = entries.toSorted((a, b) => byEnd(a.text, b.text));
   }
 
-  /** Calls `found` for each key that is similar to the cell, perhaps more than once. */
+  /** Calls `found` with the keys that are similar to the cell. A key may be passed more than once. */
   find(cell: string, found: OnFound<Item>): void {
     const mayContainKey = this.#mayContainKey(cell);
     const mayBePart = this.#filter.mayBePartOfKey();
@@ -130,10 +140,12 @@ export class SimilarKeys<Item> {
     this.#findAround(shape, found);
     if (cell.length < LIMIT_MIN || text.length < LIMIT_MIN / 2) return;
     this.#findByStart(text, found);
-    for (const key of after(this.#byEnd, text, byEnd)) {
-      if (!key.text.endsWith(text)) break;
-      found(key.item, splitsNumber(key.text, key.text.length - text.length) ? "cut" : "part");
-    }
+    this.#search(
+      `end ${text}`,
+      found,
+      after(this.#byEnd, text, byEnd, (key) => key.endsWith(text)),
+      (key) => (splitsNumber(key.text, key.text.length - text.length) ? "cut" : "part"),
+    );
   }
 
   /** The same for only the keys that the cell contains. */
@@ -149,7 +161,8 @@ export class SimilarKeys<Item> {
   #findInside({ text, bounds }: Shape, found: OnFound<Item>): void {
     const report = (from: number, length: number) => {
       const how = length === text.length ? "same" : "longer";
-      for (const { item } of this.#byText.get(text.slice(from, from + length)) ?? []) found(item, how);
+      const items = this.#byText.get(text.slice(from, from + length));
+      if (items !== undefined) found(items, how);
     };
     // `order-17` is not a longer form of `order-1`.
     for (const [at, from] of bounds.entries()) {
@@ -163,7 +176,7 @@ export class SimilarKeys<Item> {
       if (!this.#starts.has(hashAt(text, from))) continue;
       for (const length of this.#longLengths) {
         const to = from + length;
-        if (to <= text.length && (bounds.includes(to) || !splitsNumber(text, to))) report(from, length);
+        if (to <= text.length && (!splitsNumber(text, to) || bounds.includes(to))) report(from, length);
       }
       // A prefix was added, and the end no longer fitted.
       if (from > 0) this.#findByStart(text.slice(from), found);
@@ -172,23 +185,50 @@ export class SimilarKeys<Item> {
 
   #findAround(shape: Shape, found: OnFound<Item>): void {
     const { text } = shape;
-    const candidates = runsOf(shape).map((run) => this.#byRun.get(run) ?? []);
-    for (const key of candidates.reduce((fewest, one) => (one.length < fewest.length ? one : fewest))) {
+    const runs = runsOf(shape);
+    const candidates = runs.map((run) => this.#byRun.get(run) ?? []);
+    const fewest = candidates.reduce((some, one) => (one.length < some.length ? one : some));
+    this.#search(`around ${runs.join(" ")}`, found, fewest, (key) => {
       const isAt = (from: number) => key.text.startsWith(text, from) && key.bounds.includes(from + text.length);
-      if (key.text.length > text.length && key.bounds.some(isAt)) found(key.item, "part");
-    }
+      return key.text.length > text.length && key.bounds.some(isAt) ? "part" : undefined;
+    });
   }
 
   #findByStart(start: string, found: OnFound<Item>): void {
-    for (const key of after(this.#byStart, start, byStart)) {
-      if (!key.text.startsWith(start)) break;
-      found(key.item, splitsNumber(key.text, start.length) ? "cut" : "part");
+    const keys = after(this.#byStart, start, byStart, (key) => key.startsWith(start));
+    this.#search(`start ${start}`, found, keys, (key) => (splitsNumber(key.text, start.length) ? "cut" : "part"));
+  }
+
+  /** Every key may start with a word that every row has, so a long search is made only once. */
+  #search(
+    name: string,
+    found: OnFound<Item>,
+    keys: Iterable<Entry<Item>>,
+    howOf: (key: Entry<Item>) => keyof Around<Item> | undefined,
+  ): void {
+    let around = this.#searches.get(name);
+    if (around === undefined) {
+      around = { part: [], cut: [] };
+      let count = 0;
+      for (const key of keys) {
+        const how = howOf(key);
+        if (how !== undefined) around[how].push(key.item);
+        count++;
+      }
+      if (count > SHORT_LIST_MAX && this.#searches.size < SEARCHES_MAX) this.#searches.set(detached(name), around);
     }
+    if (around.part.length > 0) found(around.part, "part");
+    if (around.cut.length > 0) found(around.cut, "cut");
   }
 }
 
-/** The entries that sort after the text. */
-function* after<Item>(sorted: readonly Entry<Item>[], text: string, order: Order): Generator<Entry<Item>> {
+/** The entries that sort after the text, for as long as they match. */
+function* after<Item>(
+  sorted: readonly Entry<Item>[],
+  text: string,
+  order: Order,
+  matches: (key: string) => boolean,
+): Generator<Entry<Item>> {
   let low = 0;
   let high = sorted.length;
   while (low < high) {
@@ -196,7 +236,7 @@ function* after<Item>(sorted: readonly Entry<Item>[], text: string, order: Order
     if (order(sorted[middle]?.text ?? "", text) <= 0) low = middle + 1;
     else high = middle;
   }
-  for (let entry = sorted[low]; entry !== undefined; entry = sorted[++low]) yield entry;
+  for (let entry = sorted[low]; entry !== undefined && matches(entry.text); entry = sorted[++low]) yield entry;
 }
 
 /** True if the offset is inside a counter at the start or the end of the text. */
@@ -204,4 +244,10 @@ function splitsNumber(text: string, offset: number): boolean {
   const isCounter = [text.slice(offset - 1), text.slice(0, offset + 1)].some((part) => /^\d{2,7}$/.test(part));
   // A random id, in which digits and letters alternate, starts or ends with digits only by chance.
   return isCounter && text.split(/\D+/).length < 5;
+}
+
+/** The item that all the lists consist of; undefined if they have none or several. */
+export function soleItem<Item>(lists: readonly (readonly Item[])[]): Item | undefined {
+  const first = lists[0]?.[0];
+  return lists.every((list) => list.every((item) => item === first)) ? first : undefined;
 }

@@ -24,7 +24,7 @@ export class SpreadsheetKeys {
   #keepsLeadingZeros = false;
 
   constructor(keys: Iterable<string>) {
-    for (const key of keys) {
+    for (const key of new Set(keys)) {
       this.#hasDateKeys ||= mayBecomeDate(key);
       for (const digits of new Set(asNumber(key))) {
         this.#keysByDigits.set(digits, [...(this.#keysByDigits.get(digits) ?? []), key]);

@@ -2,6 +2,7 @@
 import { foldedName } from "../csv/read.ts";
 import { foldedValue, type Meaning, meaningOfValue, type NamedValues } from "./conditions.ts";
 import { detached } from "./files.ts";
+import { FirstVisits } from "./first-visits.ts";
 import { isPlainSuccess } from "./status-columns.ts";
 
 /** Most values of one column that are listed. No provider has more statuses. */
@@ -42,9 +43,16 @@ interface Column {
   last?: Tally | undefined;
 }
 
+interface Counted {
+  /** Its position among the records. */
+  readonly number: number;
+  readonly record: { readonly state: string };
+}
+
 export class ValueCounts {
   readonly #columns = new Map<string, Column>();
   readonly #records: number;
+  readonly #visits = new FirstVisits<Counted>();
 
   /** @param records how many there are. They are numbered from 0. */
   constructor(records: number) {
@@ -52,7 +60,7 @@ export class ValueCounts {
   }
 
   /** Returns the function that counts a row of a file with this header. Files share the columns of one name. */
-  counterFor(header: readonly string[]): (cells: readonly string[], records: readonly number[]) => void {
+  counterFor(header: readonly string[]): (cells: readonly string[], records: readonly Counted[]) => void {
     const columns = header.map((name) => {
       const column = this.#columns.get(foldedName(name)) ?? { column: name.trim(), tallies: new Map(), hasMore: false };
       this.#columns.set(foldedName(name), column);
@@ -63,7 +71,9 @@ export class ValueCounts {
         const tally = column.hasMore ? undefined : tallyOf(column, cells[index] ?? "");
         if (tally === undefined) continue;
         tally.rows++;
-        for (const record of records) this.#addRecord(tally, record);
+        for (const { number, record } of this.#visits.of(records, tally)) {
+          if (record.state === "UNKNOWN") this.#addRecord(tally, number);
+        }
       }
     };
   }

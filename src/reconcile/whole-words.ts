@@ -13,16 +13,16 @@ export function wholeWords(text: string, lengths: Iterable<number>, isKey: (word
     ends.add(index);
     starts.push(index + separator.length);
   }
-  const keys: string[] = [];
+  const keys = new Set<string>();
   for (const length of lengths) {
     for (const from of starts) {
       if (!ends.has(from + length)) continue;
       const word = text.slice(from, from + length);
       if (!isKey(word) || hasSuffix(text, from, from + length)) continue;
-      if (standsAlone(text, from, word) && !hasRivalNumber(text, word)) keys.push(word);
+      if (standsAlone(text, from, word)) keys.add(word);
     }
   }
-  return keys;
+  return [...keys].filter((key) => !hasRivalNumber(text, key));
 }
 
 /** False for `ord-1` in `ord-1-b`, `shop:1` in `shop:1:refund`, and `19` in `19.99`. */

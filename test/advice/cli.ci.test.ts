@@ -115,7 +115,7 @@ describe("an inner call that timed out", () => {
       warnings: expect.arrayContaining([expect.stringContaining("Inner calls")]),
       retryWarnings: [expect.stringContaining("only when its outer record is retried")],
     });
-    expect((await type("onceward list -o mail --csv")).stdout).toMatch(/,parent_key\s+.*,inv-3\s*$/);
+    expect((await type("onceward list -o mail --csv")).stdout).toMatch(/,parent_key,outcome,held\s+.*,inv-3,/);
     await follow((await find("inv-3")).mail, "if it happened");
     await pay("inv-3");
     expect(app.effects).toEqual(["inv-3", "inv-4"]);

@@ -4,6 +4,7 @@ import { describe, expect, it } from "vitest";
 import { effectIdOf } from "../../src/cli/effect-row.ts";
 import { whyNotApplicable } from "../../src/reconcile/decisions.ts";
 import { FirstRows } from "../../src/reconcile/first-rows.ts";
+import { FirstVisits } from "../../src/reconcile/first-visits.ts";
 import { KeyFilter } from "../../src/reconcile/key-filter.ts";
 import { parsePeriod, periodText } from "../../src/reconcile/period.ts";
 import { keyColumnsOf, type ReconcileOptions, reconcile } from "../../src/reconcile/reconcile.ts";
@@ -88,49 +89,6 @@ describe("an export as people save it", () => {
     expect((await compare(["o-1"], Buffer.from("key,status,name\no-1,paid,Müller\n", "latin1"), PAID)).found).toEqual([
       "o-1",
     ]);
-  });
-});
-
-describe("the header", () => {
-  const KEYS = ["order-1013", "order-1014"];
-
-  it.each([
-    [
-      "a data row has more cells",
-      "Zahlungen Januar 2027;;;;\nTransaktion;Referenz;Betrag;Status;\nch_1013;order-1013;12,50;Paid;\n" +
-        "ch_1014;order-1014;7,00;Paid;Kunde angerufen\n",
-    ],
-    [
-      "the title has commas",
-      "Payments report, 5 January 2027, Acme GmbH;;\nId;Referenz;Betrag\nch_1;order-1013;1,00\nch_2;order-1014;7,00\n",
-    ],
-    [
-      "a cell has many commas",
-      "Id;Referenz;Kunde;Status\nch_1;order-1013;Müller, Hans, Hauptstr. 1, Berlin;Paid\nch_2;order-1014;Eva;Paid\n",
-    ],
-    [
-      "the title has as many cells",
-      "Konto;DE12 3456;Januar 2027\nId;Referenz;Betrag\nch_1;order-1013;1,00\nch_2;order-1014;7,00\n",
-    ],
-  ])("is found without a column's name if %s", async (_how, file) => {
-    const records = KEYS.map((key) => unknown(key));
-    expect(await keyColumnsOf(records, fileOf(file), {})).toContainEqual({ column: "Referenz", matches: 2 });
-  });
-
-  it.each([
-    ["order-1013", "key,status\norder-1013,paid\nkey,status,note\nb,paid,\n"],
-    ["1013", "key,cents,status\n1013,1250,paid\nkey,cents,status,note\nb,1,paid,\n"],
-    ["order-1013", 'Report\n"Refund of ORDER-1013"\nkey,status\nb,paid\n'],
-  ])("leaves %s undecided if a skipped line has it", async (key, file) => {
-    const { result, ...keys } = await compare([key, "b", "other"], file, { ...PAID, retryMissing: DAY });
-    expect(keys).toMatchObject({ found: ["b"], undecided: [key], missing: ["other"] });
-    expect(result.undecided[0]?.note).toMatch(/^row 2 of part-1.csv has this key, but is above the header in row 3/);
-  });
-
-  it("does not release a record with a failed row if a skipped line has its key", async () => {
-    const file = "key,status\na,paid\nkey,status,note\na,failed,\n";
-    const options = { ...PAID, failedWhere: [["status", "failed"]] } as const;
-    expect(await compare(["a"], file, options)).toMatchObject({ failed: [], undecided: ["a"] });
   });
 });
 
@@ -305,6 +263,11 @@ describe("the meaning of a row", () => {
     expect((await compare(["a"], file)).found).toEqual(["a"]);
   });
 
+  it("ignores a remark under no name only beside a status column", async () => {
+    expect((await compare(["a-1"], "key,Status,\na-1,Paid,called\n")).found).toEqual(["a-1"]);
+    expect((await compare(["a-1"], "key,id,\na-1,ch_1,declined\n")).undecided).toEqual(["a-1"]);
+  });
+
   it("is no success if a column that has words for success is empty in it", async () => {
     expect(await compare(["a", "b"], "key,Wynik\na,\nb,ok\n")).toMatchObject({ found: ["b"], undecided: ["a"] });
   });
@@ -376,6 +339,17 @@ describe("the meaning of a row", () => {
     const { result } = await compare(["a"], "key,status\na,failed\n#N/A,paid\n", STATUS);
     expect(result.warnings).toEqual([expect.stringMatching(/have no key: 1, the first is row 3/)]);
   });
+
+  it.each<Partial<ReconcileOptions>>([{}, { allSucceeded: true }, { where: pairs("Type=Payment") }])(
+    "is undecided with a plain word for success that the operator leaves undecided, and %j",
+    async (options) => {
+      const file = "key,Type,Status\na,Payment,Paid\nb,Payment,Completed\n";
+      const { result, ...keys } = await compare(["a", "b"], file, { ...options, undecidedWhere: pairs("status=PAID") });
+      expect(keys).toMatchObject({ found: ["b"], undecided: ["a"] });
+      expect(result.undecided[0]?.note).toContain('Status "Paid"');
+      expect(result.statuses.at(-1)?.values).toMatchObject([{ meaning: "undecided" }, { meaning: "happened" }]);
+    },
+  );
 
   it("rejects a value with two meanings", async () => {
     const options = { where: pairs("Status=Paid"), failedWhere: pairs("status=PAID") };
@@ -465,6 +439,10 @@ describe("a key outside the key column", () => {
     ["ord-1002", "note", "failed,Order ord-1002,ord-1002\npaid,Order ord-1002,"],
     ["ord-1002", "note", "failed,Order ord-1002,\npaid,Order ord-1002,"],
     ["ord-1002", "note", "paid,Payout ord-1002,NOTPROVIDED"],
+    ["ord-1002", "note", "failed,Order ord-1002,"],
+    ["1002", "note", "failed,Order 1002,"],
+    ["ord-1002", "note", "paid,Reford-1002x,"],
+    ["2026-11-30", "created", "paid,2026-11-30 14:30:00,"],
     ["ord-1002", "note", "pending,Order ord-1002,"],
     ["ord-1002", "note", "paid,also ORD1002,first"],
     ["ord-1002", "note", "paid,1002,"],
@@ -484,7 +462,6 @@ describe("a key outside the key column", () => {
 
   it.each([
     ["ord-1002", "note", "failed,Order ord-1002,ord-1002"],
-    ["ord-1002", "note", "failed,Order ord-1002,"],
     ["ord-1002", "note", "paid,Order ord-10021,"],
     ["104234", "Amount", "paid,104234,"],
     ["19", "Betrag", "paid,19,\npaid,5.50,"],
@@ -616,6 +593,40 @@ describe("a type column", () => {
   ])("is not assumed in %s", async (column, ...values) => {
     const { found, result } = await compare(["ord-0"], exportOf(column, ...values), { where });
     expect([found, whyNotApplicable(result)]).toEqual([["ord-0"], undefined]);
+  });
+});
+
+describe("many records with similar keys", () => {
+  const numbers = Array.from({ length: 40 }, (_, n) => 1000 + n);
+  const options = { ...STATUS, retryMissing: DAY, trustKeyColumn: true };
+  const streams = numbers.map((n) => unknown("renewal", `s-${n}`));
+
+  it("are all undecided by a key that they share, and each is counted once for each value", async () => {
+    const { result } = await compare(streams, `key,status\n${"renewal,failed\nrenewal,paid\n".repeat(3)}`, options);
+    expect(result.undecided.map(({ note }) => note)).toEqual(Array(40).fill("the key in row 2 matches 40 records"));
+    expect(result.statuses[0]?.values).toMatchObject(Array(2).fill({ records: 40, rows: 3 }));
+  });
+
+  it("are not released by their failed rows if a later row has their key in another column", async () => {
+    const rows = streams.slice(0, 1).map(({ address }) => `${effectIdOf(address)},pending,renewal\n`);
+    const own = streams.slice(1).map(({ address }) => `${effectIdOf(address)},failed,renewal\n`);
+    const { result } = await compare(streams, `key,status,note\n${own.join("")}${rows.join("")}`, options);
+    expect([result.failed.length, result.undecided.length]).toEqual([0, 40]);
+  });
+
+  it("are held by a key cell that is a part of each, but not by a description that is", async () => {
+    const keys = numbers.map((n) => `subscription-renewal-${n}`);
+    const notes = numbers.map((n) => `x${n}y,paid,Order 77${n} subscription-renewal\n`).join("");
+    expect((await compare(keys, `key,status,note\n${notes}`, options)).missing).toEqual(keys);
+    const cut = `key,status,note\n${notes}subscription-renewal,paid,\n`;
+    expect((await compare(keys, cut, options)).undecided).toEqual(keys);
+  });
+
+  it("are visited once for each purpose, and a row's own records later", () => {
+    const visits = new FirstVisits<number>();
+    const own = numbers.slice(1);
+    const calls = [own, own, [], []].map((except) => visits.of(numbers, "a", except));
+    expect([...calls, visits.of(numbers, "b")]).toEqual([[1000], [], own, [], numbers]);
   });
 });
 

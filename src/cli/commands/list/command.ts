@@ -2,7 +2,7 @@ import { Command } from "commander";
 import type { Messages } from "../../../../clients/typescript/src/index.ts";
 import { EXIT_CODE } from "../../../base/exit-code.ts";
 import { commandLine } from "../../../base/shell-word.ts";
-import { causeOf, failureOf, hasEarlierDoubt } from "../../../reconcile/failure.ts";
+import { causeOf, failureOf, hasEarlierDoubt, isHeld, mayHaveHappened, outcomeOf } from "../../../reconcile/failure.ts";
 import { FILTER_FLAGS, type FilterOptions, filterOptions, filtersOf } from "../../bulk/filters.ts";
 import { printError, usageError, withExitCode } from "../../exit.ts";
 import { printable } from "../../format.ts";
@@ -46,8 +46,10 @@ const LAYOUT: Layout<Messages["Record"]> = {
     last_error: ({ lastError }) => lastError,
     traceparent: ({ traceparent }) => traceparent,
     cause: causeOf,
-    maybe_executed: ({ maybeExecuted }) => String(maybeExecuted),
+    maybe_executed: (record) => String(mayHaveHappened(record)),
     parent_key: ({ parent }) => parent?.key ?? "",
+    outcome: outcomeOf,
+    held: (record) => String(isHeld(record)),
   },
 };
 

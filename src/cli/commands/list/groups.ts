@@ -1,5 +1,6 @@
 import { readGroups } from "../../../../clients/typescript/src/groups.ts";
 import type { Messages } from "../../../../clients/typescript/src/index.ts";
+import { mayHaveHappened } from "../../../reconcile/failure.ts";
 import { type FilterOptions, filtersOf } from "../../bulk/filters.ts";
 import { printable } from "../../format.ts";
 import { shortText, stateCounts, when } from "../../lists/cells.ts";
@@ -31,7 +32,8 @@ const LAYOUT: Layout<Messages["RecordGroup"]> = {
     last_at: ({ lastAt }) => lastAt ?? "",
     examples: ({ examples }) => examples.map(({ key }) => key).join("\n"),
     held: ({ held }) => String(held),
-    maybe_executed: ({ maybeExecuted }) => String(maybeExecuted),
+    maybe_executed: ({ states, maybeExecuted }) =>
+      String(states.some(({ state }) => mayHaveHappened({ state: String(state), maybeExecuted }))),
   },
 };
 

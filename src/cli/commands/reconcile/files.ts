@@ -2,6 +2,7 @@
 import { createReadStream } from "node:fs";
 import { stat } from "node:fs/promises";
 import { readErrorReason } from "../../../base/file-text.ts";
+import type { Separator } from "../../../csv/separators.ts";
 import type { ExportFile } from "../../../reconcile/files.ts";
 import { type CommandFailed, usageError } from "../../exit.ts";
 import { printable } from "../../format.ts";
@@ -10,16 +11,29 @@ import { openProgressLine } from "../../progress.ts";
 const MIB = 1024 * 1024;
 const FILE_BYTES_MAX = 1024 * MIB;
 
+/** Each list has one value for all files, or one for each. */
+export interface LayoutOptions {
+  readonly headerRow?: readonly number[];
+  readonly separator?: readonly Separator[];
+}
+
 /** Checks all files before the first is read. @throws {CommandFailed} */
-export function exportFiles(paths: readonly string[]): Promise<ExportFile[]> {
+export function exportFiles(
+  paths: readonly string[],
+  { headerRow = [], separator = [] }: LayoutOptions,
+): Promise<ExportFile[]> {
   if (paths.indexOf("-") !== paths.lastIndexOf("-")) throw usageError("stdin can be read only once: pass - once");
+  for (const [option, { length }] of Object.entries({ "--header-row": headerRow, "--separator": separator })) {
+    if (length > 1 && length !== paths.length) throw usageError(`pass ${option} once, or once for each file`);
+  }
   return Promise.all(
-    paths.map(async (path): Promise<ExportFile> => {
-      if (path === "-") return { name: "stdin", bytes: () => chunksOf("stdin", process.stdin, 0) };
+    paths.map(async (path, at): Promise<ExportFile> => {
+      const layout = { headerRow: headerRow[at] ?? headerRow[0], separator: separator[at] ?? separator[0] };
+      if (path === "-") return { name: "stdin", ...layout, bytes: () => chunksOf("stdin", process.stdin, 0) };
       const found = await stat(path).catch((error: unknown) => Promise.reject(unreadable(path, error)));
       if (found.size > FILE_BYTES_MAX) throw tooLarge(path);
       const savedAt = found.isFile() ? found.mtimeMs : undefined;
-      return { name: path, savedAt, bytes: () => chunksOf(path, createReadStream(path), found.size) };
+      return { name: path, ...layout, savedAt, bytes: () => chunksOf(path, createReadStream(path), found.size) };
     }),
   );
 }

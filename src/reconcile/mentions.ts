@@ -1,0 +1,107 @@
+/**
+ * Finds keys anywhere in a file, whatever its rows and columns were taken for. This is the last check before a release:
+ * a wrong header, separator or key column may hold a record, but cannot free it.
+ */
+import stripAnsi from "strip-ansi";
+import type { Doubt, Subject } from "./changed-keys.ts";
+import { detached } from "./files.ts";
+import { FirstVisits } from "./first-visits.ts";
+import { KeyFilter } from "./key-filter.ts";
+import { keysOf, SHORT_NUMBER } from "./record-keys.ts";
+import type { SimilarKeys } from "./similar-keys.ts";
+
+/** A shorter key occurs inside other words by chance. */
+const DISTINCT_MIN = 6;
+
+export interface FileStart {
+  readonly file: string;
+  /** The text of each row up to the header, which is the last. */
+  readonly skipped: readonly string[];
+  readonly separator: string;
+}
+
+export class Mentions {
+  readonly #similar: SimilarKeys<Subject>;
+  readonly #keys: ReadonlySet<string>;
+  readonly #lengths: readonly number[];
+  /** Lacks the short numbers, which most rows have as an amount or a date. `OtherColumns` tells those apart. */
+  readonly #filter = new KeyFilter();
+  readonly #visits = new FirstVisits<Subject>();
+  /** By key. */
+  readonly #inRows = new Map<string, Doubt>();
+  readonly #inSkipped = new Map<string | Subject, Doubt>();
+  /** Set if a key contains the file's separator, and so may be split over several cells. */
+  #joiner: string | undefined;
+  #above: readonly string[] = [];
+
+  constructor(subjects: readonly Subject[], similar: SimilarKeys<Subject>) {
+    this.#similar = similar;
+    this.#keys = new Set(subjects.flatMap(({ forms }) => keysOf(forms)));
+    this.#lengths = [...new Set([...this.#keys].map(({ length }) => length))];
+    for (const key of this.#keys) if (!SHORT_NUMBER.test(key)) this.#filter.add(key, key.length);
+  }
+
+  startFile({ file, skipped, separator }: FileStart): void {
+    this.#joiner = [...this.#keys].some((key) => key.includes(separator)) ? separator : undefined;
+    for (const [at, line] of skipped.entries()) {
+      const role =
+        at + 1 === skipped.length ? "was read as the header" : `is above the header in row ${skipped.length}`;
+      const note = `row ${at + 1} of ${file} has this key, but ${role}. Check the header row`;
+      const keep = (found: string | Subject) => this.#inSkipped.has(found) || this.#inSkipped.set(found, { note });
+      const text = stripAnsi(line);
+      for (const one of new Set([line, text, text.replaceAll('""', '"')])) this.#find(one, keep);
+      this.#similar.findInside(text, (subjects, how) => {
+        if (how === "same" || how === "longer") for (const subject of this.#visits.of(subjects, this)) keep(subject);
+      });
+    }
+  }
+
+  /** @param place such as `row 7` */
+  addRow(cells: readonly string[], place: string): void {
+    const texts = this.#joiner === undefined ? cells : [cells.join(this.#joiner)];
+    for (let at = 0; at < texts.length; at++) {
+      if (texts[at] === this.#above[at]) continue;
+      const text = stripAnsi(texts[at] ?? "");
+      this.#filter.read(text);
+      if (!this.#filter.mayContainKey()) continue;
+      this.#find(text, (key) => {
+        if (SHORT_NUMBER.test(key) || this.#inRows.has(key)) return;
+        this.#inRows.set(detached(key), { note: `${place} has this key, but not alone in the key column` });
+      });
+    }
+    this.#above = texts;
+  }
+
+  /** After the last file: why the record must not be released, if so. */
+  doubt(subject: Subject): Doubt | undefined {
+    const keys = keysOf(subject.forms);
+    const skipped = [...keys, subject].map((one) => this.#inSkipped.get(one));
+    const inRows = subject.hasRow ? [] : keys.map((key) => this.#inRows.get(key));
+    return [...skipped, ...inRows].find((doubt) => doubt !== undefined);
+  }
+
+  #find(text: string, found: (key: string) => void): void {
+    for (const length of this.#lengths) {
+      const continues = length < DISTINCT_MIN ? continuesWord : continuesNumber;
+      for (let from = 0; from + length <= text.length; from++) {
+        if (continues(text, from) || continues(text, from + length)) continue;
+        const word = text.slice(from, from + length);
+        if (this.#keys.has(word)) found(word);
+      }
+    }
+  }
+}
+
+/** True between the last two characters of `order-17`, which is not about `order-1`. */
+function continuesNumber(text: string, at: number): boolean {
+  return isDigit(text.charCodeAt(at - 1)) && isDigit(text.charCodeAt(at));
+}
+
+function continuesWord(text: string, at: number): boolean {
+  const isInWord = (code: number) => isDigit(code) || ((code | 0x20) >= 0x61 && (code | 0x20) <= 0x7a);
+  return isInWord(text.charCodeAt(at - 1)) && isInWord(text.charCodeAt(at));
+}
+
+function isDigit(code: number): boolean {
+  return code >= 0x30 && code <= 0x39;
+}

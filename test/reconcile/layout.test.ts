@@ -1,0 +1,163 @@
+/** Which row is taken for the header, and that no mistake about it frees a record. */
+import * as fc from "fast-check";
+import { describe, expect, it } from "vitest";
+import type { ChosenLayout } from "../../src/csv/layout.ts";
+import { CsvError, readCsv } from "../../src/csv/read.ts";
+import { SEPARATORS, type Separator } from "../../src/csv/separators.ts";
+import { layoutOf } from "../../src/reconcile/files.ts";
+import { keyColumnsOf, reconcile } from "../../src/reconcile/reconcile.ts";
+import { compare, DAY, fileOf, unknown } from "./compare.ts";
+
+const PAID = { where: [["status", "paid"]] } as const;
+const KEYS = ["order-1013", "order-1014"];
+const TABLE = "Id;Referenz;Betrag\nch_1;order-1013;1,00\nch_2;order-1014;7,00\n";
+
+describe("the header", () => {
+  it.each([
+    [
+      "a data row has more cells",
+      2,
+      "Zahlungen Januar 2027;;;;\nTransaktion;Referenz;Betrag;Status;\nch_1013;order-1013;12,50;Paid;\n" +
+        "ch_1014;order-1014;7,00;Paid;Kunde angerufen\n",
+    ],
+    [
+      "a data row has many remarks",
+      1,
+      "Id;Referenz;;;;\nch_1;order-1013;Kunde;Anruf;offen;Eva\nch_2;order-1014;;;;\nch_3;order-1015;;;;\n",
+    ],
+    ["the title has commas", 2, `Payments report, 5 January 2027, Acme GmbH;;\n${TABLE}`],
+    ["the title has more words between commas", 2, `Payments, refunds, fees, Acme, Berlin\n${TABLE}`],
+    [
+      "a cell has many commas",
+      1,
+      "Id;Referenz;Kunde;Status\nch_1;order-1013;Müller, Hans, Hauptstr. 1, Berlin;Paid\nch_2;order-1014;Eva;Paid\n",
+    ],
+    ["the title has as many cells", 2, `Konto;DE12 3456;Januar 2027\n${TABLE}`],
+    ["the title has as many words", 2, `Konto;Giro;Januar\n${TABLE}`],
+    ["a wider summary is above it", 4, `Konto;Von;Bis;Summe;Anzahl\nDE12;01.01.;31.01.;8,00;2\n\n${TABLE}`],
+    ["a summary is below it", 1, `${TABLE}\nWährung;Anzahl;Summe\nEUR;2;8,00\n`],
+    ["a title's cell has several lines", 2, `"Acme GmbH\nBerlin";;\n${TABLE}`],
+    ["a title's quotation mark is not closed", 2, `"Acme GmbH\n${TABLE}`],
+    ["a column's name has several lines", 2, `Acme;;\n${TABLE.replace("Id", '"Id der\nZahlung"')}`],
+  ])("is found without a column's name if %s", async (_how, headerRow, content) => {
+    const [records, file] = [KEYS.map((key) => unknown(key)), fileOf(content)];
+    expect(await layoutOf(file, undefined)).toEqual({ headerRow, separator: "semicolon" });
+    expect(await keyColumnsOf(records, file, {})).toContainEqual({ column: "Referenz", matches: 2 });
+    const { result, found } = await compare(KEYS, content, { keyColumn: "Referenz", allSucceeded: true });
+    expect([found, result.files]).toMatchObject([KEYS, [{ headerRow, separator: "semicolon" }]]);
+  });
+
+  it("is the row that the operator chooses, with the chosen separator", async () => {
+    const read = (layout: ChosenLayout) =>
+      reconcile([unknown("b")], [{ ...fileOf("key\na\nkey|x\nb|1\n"), ...layout }], { keyColumn: "key" });
+    expect(await read({ headerRow: 3 })).toMatchObject({ rows: 1, files: [{ separator: "pipe" }] });
+    expect(await read({ separator: "comma" })).toMatchObject({ rows: 3, found: [], files: [{ headerRow: 1 }] });
+    await expect(read({ headerRow: 2 })).rejects.toThrow(/no column "key".* \(header row 2, separator tab\)$/);
+    await expect(read({ headerRow: 5 })).rejects.toThrow("row 5 is empty");
+  });
+
+  it.each([
+    ["order-1013", "key,status\norder-1013,paid\nkey,status,note\nb,paid,\n"],
+    ["1013", "key,cents,status\n1013,1250,paid\nkey,cents,status,note\nb,1,paid,\n"],
+    ["1013", "Report\nOrders 1013/2 and 1014\nkey,status\nb,paid\n"],
+    ["order-1013", 'Report\n"Refund of ORDER-1013"\nkey,status\nb,paid\n'],
+  ])("leaves %s undecided if a skipped line has it", async (key, file) => {
+    const { result, ...keys } = await compare([key, "b", "other"], file, { ...PAID, retryMissing: DAY });
+    expect(keys).toMatchObject({ found: ["b"], undecided: [key], missing: ["other"] });
+    expect(result.undecided[0]?.note).toMatch(/^row 2 of part-1.csv has this key, but is above the header in row 3/);
+  });
+
+  it("does not release a record with a failed row if a skipped line has its key", async () => {
+    const file = "key,status\na,paid\nkey,status,note\na,failed,\n";
+    const options = { ...PAID, failedWhere: [["status", "failed"]] } as const;
+    expect(await compare(["a"], file, options)).toMatchObject({ failed: [], undecided: ["a"] });
+  });
+
+  it("does not release an inner call if a skipped line has the key of its outer record", async () => {
+    const inner = { ...unknown("f00d"), parent: unknown("order-1013").address };
+    expect((await compare([inner], "Paid: order-1013\nkey,status\nb,paid\n", PAID)).undecided).toEqual(["f00d"]);
+  });
+});
+
+const separators = fc.constantFrom(...(Object.keys(SEPARATORS) as Separator[]));
+const WORDS = ["", "", "key", "status", "paid", "failed", "12,50", "2026-11-30 14:00", "ch_77", "Acme, Berlin", "x|y"];
+const cells = fc.oneof(
+  { weight: 30, arbitrary: fc.constantFrom(...WORDS.map((word) => (/[,|]/.test(word) ? `"${word}"` : word))) },
+  fc.constantFrom('"', '"a""', '"two\nlines"', 'a"b', "1,5", "a;b"),
+);
+const rowsOf = (maxLength: number) => fc.array(fc.array(cells, { maxLength: 4 }), { maxLength });
+/** Titles, a table and a footer, any of which may be ragged or have broken quoting. */
+const sheets = fc
+  .tuple(rowsOf(3), fc.array(fc.tuple(cells, fc.constantFrom("paid", "failed", ""), cells, cells)), rowsOf(2))
+  .map(([titles, rows, footer]) => [...titles, ["key", "status", "Amount", "note"], ...rows, ...footer]);
+const layouts = fc.record(
+  { headerRow: fc.integer({ min: 1, max: 5 }), separator: separators },
+  { requiredKeys: [] },
+) satisfies fc.Arbitrary<ChosenLayout>;
+
+function rejected(error: unknown): string {
+  if (error instanceof CsvError) return error.message;
+  throw error;
+}
+
+describe("in any file", () => {
+  it("a record whose key occurs anywhere is never missing, whatever is taken for the header", async () => {
+    const keys = fc.constantFrom(
+      ...["order-1013", "o7", "shop:9:a", "20270113", "2026-12-24", "bö-2", "a,b;c|d", "#17", "two words", "-+-"],
+      "6f9619ff-8b86-d011-b42d-00c04fc964ff",
+    );
+    const around = fc.constantFrom(["", ""], ['"', '"'], ["Order ", ":refund"], ['"', ""], ["", '"'], ["9 ", " 9.50"]);
+    const place = fc.tuple(fc.nat(), fc.nat(), around);
+    const choices = fc.record({ layout: fc.oneof(fc.constant({}), layouts), column: fc.nat(), inText: fc.boolean() });
+    let compared = 0;
+    const property = fc.property(
+      sheets,
+      separators,
+      keys,
+      place,
+      choices,
+      async (sheet, separator, key, at, chosen) => {
+        const [row, column, [before, after]] = at;
+        const lines = sheet.map((one, n) =>
+          n === row % sheet.length ? one.toSpliced(column % 5, 1, before + key + after) : one,
+        );
+        const text = lines.map((one) => `${one.join(SEPARATORS[separator])}\n`).join("");
+        const file = { ...fileOf(text), ...chosen.layout };
+        const records = [unknown(key), unknown("elsewhere-55")];
+        const offered = await keyColumnsOf(records, file, {}).catch(rejected);
+        if (typeof offered === "string") return;
+        const keyColumn = offered[chosen.column % offered.length]?.column ?? "key";
+        const conditions = offered.some((one) => one.column === "status")
+          ? { failedWhere: [["status", "failed"] as const] }
+          : {};
+        const options = { keyColumn, keyInText: chosen.inText, retryMissing: DAY, trustKeyColumn: true, ...conditions };
+        const result = await reconcile(records, [file], options).catch(rejected);
+        if (typeof result === "string") return;
+        compared++;
+        expect(result.missing, text).toMatchObject([{ record: records[1], retry: true }]);
+      },
+    );
+    await fc.assert(property, { seed: 156, numRuns: 400 });
+    expect(compared).toBeGreaterThan(150);
+  });
+
+  it("the console, which reads large pieces, gets the CLI's rows for each key column that it offers", async () => {
+    const read = (text: string, size: number, options: Parameters<typeof readCsv>[1]) =>
+      Array.fromAsync(readCsv(fileOf(text, "", size).bytes(), options)).then((rows) => rows.flat(), rejected);
+    const property = fc.property(sheets, separators, layouts, async (sheet, separator, layout) => {
+      const text = sheet.map((row) => row.join(SEPARATORS[separator])).join("\r\n");
+      const rows = await read(text, 2 ** 20, layout);
+      const offered = typeof rows === "string" ? [undefined] : (rows[0]?.cells.filter(Boolean) ?? []);
+      for (const column of offered) expect(await read(text, 5, { ...layout, column }), text).toEqual(rows);
+    });
+    await fc.assert(property, { seed: 156, numRuns: 200 });
+  });
+
+  it.each([
+    ["a row is over 1 MiB long", `key,note\na,${"x".repeat(1_500_000)}\nb,y\n`],
+    ["a better header follows the first 64 KiB", `key\n${"7".repeat(70_000)}\nkey,status\no-1,paid\no-2,paid\n`],
+  ])("the size of the pieces does not matter if %s", async (_how, text) => {
+    const read = (size: number) => compare(["b"], text, {}, size).then(({ result }) => result.files, rejected);
+    expect(await read(2 ** 20)).toEqual(await read(2 ** 16));
+  });
+});
