@@ -2,7 +2,7 @@
 import type { ComponentChildren, VNode } from "preact";
 import { useLayoutEffect, useState } from "preact/hooks";
 import { ApiError, call, fetchSettings, type Messages, secret, token } from "./lib/api.ts";
-import { sentence } from "./lib/format.ts";
+import { message } from "./lib/format.ts";
 import { refreshAll, useQuery } from "./lib/query.ts";
 import { route, setDefaultNamespace } from "./lib/route.ts";
 import { heldIn, SessionContext, unfinishedIn } from "./lib/session.ts";
@@ -51,6 +51,7 @@ export function App(): VNode {
   const session = {
     settings: settings.data,
     info: info.data,
+    isCurrent: info.error === undefined,
     namespaces,
     isListed: listed.data !== undefined,
     namespace: params.ns,
@@ -112,7 +113,7 @@ function SignIn({ error }: { readonly error: Error }): VNode {
         <Field input={TOKEN} value={typed} onChange={setTyped} />
         {token.get() !== "" && (
           <div role="alert">
-            <Notice tone="bad">{sentence(error.message)}</Notice>
+            <Notice tone="bad">{message(error.message)}</Notice>
           </div>
         )}
         <button type="submit" class="button primary">

@@ -1,10 +1,10 @@
 /** The frame around every page: navigation, namespace, search, and the switches. */
 import type { VNode } from "preact";
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
-import { token } from "./lib/api.ts";
+import { call, token } from "./lib/api.ts";
 import { formatCompact, formatCount } from "./lib/format.ts";
-import { paused, refreshAll } from "./lib/query.ts";
-import { href, navigate, type Params, route } from "./lib/route.ts";
+import { paused, refreshAll, useQuery } from "./lib/query.ts";
+import { href, hrefWith, navigate, type Params, route } from "./lib/route.ts";
 import { heldIn, type Session, summaryOf, unfinishedIn, useSession } from "./lib/session.ts";
 import { useStore } from "./lib/store.ts";
 import { isDark, toggleTheme } from "./lib/theme.ts";
@@ -54,6 +54,7 @@ const PAGES = new Map<string, readonly [view: View, section: string]>([
 
 function sectionsOf(
   session: Session,
+  anomalies: number,
 ): readonly (readonly [page: string, label: string, icon: IconName, count?: number])[] {
   const summary = summaryOf(session);
   const { warnings, gapWindows } = session.info;
@@ -63,7 +64,7 @@ function sectionsOf(
     ["inbox", "Inbox", "inbox"],
     ["streams", "Streams", "streams", summary?.blockedStreams ?? 0],
     ["leases", "Leases", "lock"],
-    ["retries", "Retries", "retry"],
+    ["retries", "Retries", "retry", anomalies],
     ["audit", "Audit", "audit"],
     ["health", "Health", "health", warnings.length + gapWindows.length],
   ];
@@ -81,6 +82,8 @@ export function Shell({ error }: { readonly error: Error | undefined }): VNode {
   const session = useSession();
   const { page, params } = useStore(route);
   const [View, section] = PAGES.get(page) ?? [NotFound, undefined];
+  const stats = useQuery("retries", ({ signal }) => call("AdminService/GetRetryStats", {}, { signal }), "scan").data;
+  const anomalies = stats?.anomalies.filter((one) => one.active && one.namespace === session.namespace).length ?? 0;
   const main = useRef<HTMLElement>(null);
   const shown = useRef(page);
   useLayoutEffect(() => {
@@ -97,7 +100,7 @@ export function Shell({ error }: { readonly error: Error | undefined }): VNode {
         </button>
         <Logo />
         <nav aria-label="Sections">
-          {sectionsOf(session).map(([name, label, icon, count = 0]) => (
+          {sectionsOf(session, anomalies).map(([name, label, icon, count = 0]) => (
             <a key={name} href={href(name)} aria-current={name === section ? "page" : undefined}>
               <Icon name={icon} />
               {label}
@@ -145,6 +148,14 @@ function Identity(): VNode {
   );
 }
 
+/** The pages whose parameters are a search, and not the name of something in one namespace. */
+const SEARCHES = ["find", "records", "causes", "audit"];
+
+function inNamespace(ns: string, section: string): string {
+  const { page } = route.get();
+  return SEARCHES.includes(page) ? hrefWith({ ns, group: undefined, run: undefined }) : href(section, { ns });
+}
+
 function Toolbar({ section }: { readonly section: string }): VNode {
   const { namespace, namespaces } = useSession();
   const [isPaused, dark] = [useStore(paused), useStore(isDark)];
@@ -159,7 +170,7 @@ function Toolbar({ section }: { readonly section: string }): VNode {
       <Field
         input={{ name: "ns", label: "Namespace", options }}
         value={namespace}
-        onChange={(ns) => navigate(href(section, { ns }))}
+        onChange={(ns) => navigate(inNamespace(ns, section))}
       />
       <Search />
       <button

@@ -39,7 +39,9 @@ const KINDS = {
   },
   Replay: {
     title: "Replay stored events",
-    effect: "Stored events that the target has not received are queued for it.",
+    effect:
+      "Stored events are queued for the target. " +
+      "One that was delivered, or discarded after an attempt, needs a run name.",
     noun: "event",
     done: "queued",
   },
@@ -70,7 +72,7 @@ const REPLAY_INPUTS: readonly Input[] = [
     name: "run",
     label: "Run name (optional)",
     placeholder: "rebuild-1",
-    hint: "With a name, events that the target has already received are sent again, once for each name.",
+    hint: "With a name, every selected event is sent, even if it was delivered or discarded, once for each name.",
   },
 ];
 
@@ -181,6 +183,7 @@ export function inboxAction(
             </strong>{" "}
             {tooOld > 0 && <RetryOld what={things(tooOld)} action={withOld} />}
             {stale > 0 && ` ${counted(stale, "is", "are")} stale, and will be dropped again. See the stale events.`}
+            {total === 0 && kind === "Replay" && !request.run && ` ${runAdvice(selection)}`}
             {total === 0 && mayBeTruncated(selection.stream ?? "") && ` ${TRUNCATED_STREAM_ADVICE}`}
           </Notice>
         ),
@@ -188,6 +191,11 @@ export function inboxAction(
       };
     },
   };
+}
+
+function runAdvice({ key }: Selection): string {
+  const narrow = key ? "" : " Filter the queue by the event's key first, or all stored events are sent again.";
+  return `To send a discarded or delivered event, enter any run name, such as resend-1.${narrow}`;
 }
 
 /** Reads the pages of an action until they end or the operator stops it. */

@@ -51,8 +51,20 @@ export function formatLocalTime(at: string | number): string {
   return LOCAL_TIME.format(new Date(at)).replace(/GMT(\+0(?![\d:]))?/, "UTC");
 }
 
-/** Turns the server's lower-case messages, such as `to: must be a number`, into sentences. */
-export function sentence(message: string): string {
-  const text = message.replace(/^([\w.]+): (?=is |must )/, "$1 ");
-  return `${text.charAt(0).toUpperCase()}${text.slice(1)}${/[.?]$/.test(text) ? "" : "."}`;
+/** For a text that starts with an ordinary word. */
+export function sentence(text: string): string {
+  return withStop(text.charAt(0).toUpperCase() + text.slice(1));
+}
+
+/** Any other first word may be the name of a file, a caller or a field, whose letter case matters. */
+const ORDINARY_START =
+  /^(?![^:]*\.\w+: )(an?|the|this|there|its?|no|not|nothing|every|each|only|too|row|shard|cannot) /;
+
+/** Turns a lower-case message of the server or the comparison, such as `to: must be a number`, into a sentence. */
+export function message(text: string): string {
+  return ORDINARY_START.test(text) ? sentence(text) : withStop(text.replace(/^([\w.]+): (?=is |must )/, "$1 "));
+}
+
+function withStop(text: string): string {
+  return /[.?]$/.test(text) ? text : `${text}.`;
 }

@@ -7,6 +7,8 @@ import type { Messages } from "./api.ts";
 export interface Session {
   readonly settings: PageSettings;
   readonly info: Messages["GetServerInfoResponse"];
+  /** False if the last request for `info` failed, so that it is from before. */
+  readonly isCurrent: boolean;
   readonly namespaces: readonly Messages["NamespaceSummary"][];
   /** False while the store cannot list its namespaces. */
   readonly isListed: boolean;

@@ -1,7 +1,7 @@
 /** Who decided what, when and why. */
 import type { VNode } from "preact";
 import { allPages, call, type Messages, readPage } from "../lib/api.ts";
-import { counted, formatCount } from "../lib/format.ts";
+import { counted, formatCount, formatLocalTime } from "../lib/format.ts";
 import { useQuery } from "../lib/query.ts";
 import { AGES, ageMs } from "../lib/record-filter.ts";
 import { href, type Params, recordHref, route } from "../lib/route.ts";
@@ -59,8 +59,8 @@ const FILTERS: readonly Input[] = [
     label: "Time",
     options: [["", "Any time"], ...Object.keys(AGES).map((age) => [age, `Last ${age}`] as const)],
   },
-  { name: "actor", label: "Operator" },
-  { name: "subject", label: "Key, stream or resource" },
+  { name: "actor", label: "Operator", trim: true },
+  { name: "subject", label: "Key, stream or resource", trim: true },
 ];
 
 export function actionLabel({ action, outcome, details }: Entry): string {
@@ -98,6 +98,18 @@ function runResult({ outcome, details }: Entry): string {
   return counts.map(([name, text]) => `${formatCount(details[name] ?? 0)} ${text}`).join(", ");
 }
 
+/** The action's label says the same. The CSV export has them. */
+const HIDDEN_DETAILS = ["resolution", "rpc"];
+/** The details that are timestamps in milliseconds. 0 means no limit. */
+const TIMES: Readonly<Record<string, string>> = { from_ms: "accepted since", to_ms: "accepted until" };
+
+function detailText([field, value]: readonly [string, string]): string[] {
+  if (!Object.hasOwn(TIMES, field)) return [`${field.replaceAll("_", " ")} ${value}`];
+  // The API accepts times that no date can hold.
+  const at = new Date(Number(value)).getTime();
+  return at > 0 ? [`${TIMES[field]} ${formatLocalTime(at)}`] : [];
+}
+
 function Subject({ of: entry }: { readonly of: Entry }): VNode {
   const { action, operation, stream, key, resource, details, runId } = entry;
   const runUrl = href("audit", { run: runId });
@@ -118,9 +130,9 @@ function Subject({ of: entry }: { readonly of: Entry }): VNode {
   const isRecord = ["resolve", "forget", "erase", "read_result"].includes(action);
   const name = <Text of={isRecord ? key : resource || operation || stream} code short />;
   const more = Object.entries({ ...(!isRecord && operation !== "" && { stream, key }), ...details }).filter(
-    ([field, value]) => field !== "resolution" && value !== "",
+    ([field, value]) => !HIDDEN_DETAILS.includes(field) && value !== "",
   );
-  const note = isRecord ? operation : more.map(([field, value]) => `${field.replaceAll("_", " ")} ${value}`).join(", ");
+  const note = isRecord ? operation : more.flatMap(detailText).join(", ");
   return (
     <>
       {isRecord ? <a href={recordHref(entry)}>{name}</a> : name}

@@ -1,8 +1,9 @@
 /** The sidecar and its store. */
 import type { VNode } from "preact";
 import { call, type Messages } from "../lib/api.ts";
-import { formatBytes, formatCount, formatDuration, sentence } from "../lib/format.ts";
+import { formatBytes, formatCount, formatDuration, message, sentence } from "../lib/format.ts";
 import { useQuery } from "../lib/query.ts";
+import { href } from "../lib/route.ts";
 import { useSession } from "../lib/session.ts";
 import { Badge, State } from "../ui/badge.tsx";
 import { Card, Facts, Notice, Page } from "../ui/layout.tsx";
@@ -18,12 +19,21 @@ const NODE_COLUMNS: readonly Column<Messages["LeaseNode"] | Messages["Shard"]>[]
   ["Problem", "wide", ({ reason }) => <Text of={reason} />],
 ];
 
+const ABOUT = "The sidecar that serves this console, and the store as it sees it.";
+
 export function HealthPage(): VNode {
-  const { info } = useSession();
+  const { info, isCurrent } = useSession();
+  if (!isCurrent) {
+    return (
+      <Page title="Health" about={ABOUT}>
+        <Notice tone="bad">The sidecar is not responding, so the state of the store is unknown.</Notice>
+      </Page>
+    );
+  }
   const { warnings, gapWindows, topology, leases } = info;
   const isServing = topology?.shards.every(({ state }) => state === "SERVING") && leases?.serving;
   return (
-    <Page title="Health" about="The sidecar that serves this console, and the store as it sees it.">
+    <Page title="Health" about={ABOUT}>
       {isServing && warnings.length + gapWindows.length === 0 && (
         <Notice tone="good">The store is serving. There are no warnings, and no data loss was detected.</Notice>
       )}
@@ -43,9 +53,9 @@ export function HealthPage(): VNode {
           <Time at={noticedAt} /> may run again. Check that period for duplicates with your providers.
         </Notice>
       ))}
-      {warnings.map(({ code, message, since }) => (
-        <Notice key={`${code} ${message}`} tone="warn">
-          <Text of={sentence(message)} />
+      {warnings.map(({ code, message: text, since }) => (
+        <Notice key={`${code} ${text}`} tone="warn">
+          <WarningText of={text} />
           <p class="muted">
             <small>
               <code>{code}</code>, noticed <Time at={since} ago />
@@ -72,6 +82,30 @@ export function HealthPage(): VNode {
       </div>
       <Sidecars />
     </Page>
+  );
+}
+
+/** A source, which may need quotes, and its target. */
+const QUEUE = /(?:'([^']*)'|([^\s']+)) --target (\S+)/.source;
+/** A command at the end of a warning, whose work the inbox's pages do. */
+const INBOX_COMMAND = new RegExp(
+  `[:.] (?:run|see) onceward inbox (resume|list) (?:--state stale|${QUEUE}) --namespace (\\S+)(?: --reason resumed)?$`,
+  "i",
+);
+
+function WarningText({ of }: { readonly of: string }): VNode {
+  const found = INBOX_COMMAND.exec(of);
+  if (found === null) return <Text of={message(of)} />;
+  const [, command, quoted, source = quoted, target, ns] = found;
+  return (
+    <>
+      <Text of={sentence(of.slice(0, found.index))} />{" "}
+      {target === undefined ? (
+        <a href={href("inbox", { ns })}>Open its queue in the inbox to see the stale events</a>
+      ) : (
+        <a href={href("queue", { ns, source, target })}>Open the queue{command === "resume" && " to resume it"}</a>
+      )}
+    </>
   );
 }
 

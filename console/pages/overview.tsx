@@ -89,7 +89,7 @@ const NAMESPACE_COLUMNS: readonly Column<Messages["NamespaceSummary"]>[] = [
 ];
 
 function Attention(): VNode {
-  const { info, namespaces, namespace: selected, isListed } = useSession();
+  const { info, namespaces, namespace: selected, isListed, isCurrent } = useSession();
   const names = namespaces.map(({ namespace }) => namespace);
   const more = useQuery<Finding[]>(
     names,
@@ -109,7 +109,8 @@ function Attention(): VNode {
     ...warningFindings(info),
   ];
   findings.sort((a, b) => Number(b.tone === "bad") - Number(a.tone === "bad"));
-  const isComplete = isListed && !more.loading && namespaces.every(({ countedAt }) => countedAt !== undefined);
+  const isComplete =
+    isCurrent && isListed && !more.loading && namespaces.every(({ countedAt }) => countedAt !== undefined);
   const isSpread = findings.some(({ namespace = selected }) => namespace !== selected);
   const failure = more.error && <Failure error={more.error} />;
   if (findings.length === 0) {

@@ -2,7 +2,14 @@
 import type { ComponentChildren, VNode } from "preact";
 import { useLayoutEffect, useState } from "preact/hooks";
 import { seenOf } from "../../src/reconcile/bulk.ts";
-import { causeOf, failureOf, hasEarlierDoubt } from "../../src/reconcile/failure.ts";
+import {
+  causeOf,
+  failureOf,
+  hasEarlierDoubt,
+  isHeld,
+  mayHaveHappened,
+  outcomeOf,
+} from "../../src/reconcile/failure.ts";
 import { bulkAction } from "../actions/bulk.tsx";
 import { allPages, type Messages, readPage } from "../lib/api.ts";
 import { counted, formatCount } from "../lib/format.ts";
@@ -140,6 +147,8 @@ const CSV_HEADER = [
   "cause",
   "maybe_executed",
   "parent_key",
+  "outcome",
+  "held",
 ];
 
 async function* csvPages(params: Params, signal: AbortSignal): AsyncGenerator<string[][]> {
@@ -148,7 +157,7 @@ async function* csvPages(params: Params, signal: AbortSignal): AsyncGenerator<st
     yield records.map((record) => {
       const { address: at, state, attempts, owner, lastError, createdAt, updatedAt } = record;
       const cells = [at?.namespace, at?.operation, at?.stream, at?.key, state, attempts, owner, lastError];
-      const details = [causeOf(record), record.maybeExecuted, record.parent?.key];
+      const details = [causeOf(record), mayHaveHappened(record), record.parent?.key, outcomeOf(record), isHeld(record)];
       return [...cells, createdAt, updatedAt, ...details].map((cell) => String(cell ?? ""));
     });
   }

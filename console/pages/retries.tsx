@@ -21,6 +21,15 @@ const FEATURES: Readonly<Record<string, string>> = {
   duplicates: "Many duplicates",
 };
 
+const NEXT_STEPS: Readonly<Record<string, string>> = {
+  keys_per_request:
+    "Each new key runs the effect again. Check the target for duplicates, and make the caller reuse its key.",
+  mismatches: "These requests are rejected. Make the caller use a new key for a new request, and retry one unchanged.",
+  failures: "Find the error under Records, By cause, and check the effect's target.",
+  early_retries: "Make the caller wait as long as each response says before it retries.",
+  duplicates: "They do not run the effect again. Make the caller back off, or block it in your service.",
+};
+
 const ANOMALY_COLUMNS: readonly Column<Messages["RetryAnomaly"]>[] = [
   [
     "Caller",
@@ -41,12 +50,13 @@ const ANOMALY_COLUMNS: readonly Column<Messages["RetryAnomaly"]>[] = [
   [
     "Finding",
     "wide",
-    ({ feature, explanation }) => (
+    ({ feature, explanation, active }) => (
       <>
         <strong>{FEATURES[feature] ?? feature}</strong>
         <small class="muted">
           <Text of={sentence(explanation)} />
         </small>
+        {active && <small>{NEXT_STEPS[feature]}</small>}
       </>
     ),
   ],

@@ -3,7 +3,7 @@ import type { ComponentChildren, VNode } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { ApiError, call } from "../lib/api.ts";
 import { type Command, commandLine } from "../lib/command.ts";
-import { formatCount, sentence } from "../lib/format.ts";
+import { formatCount, message } from "../lib/format.ts";
 import { type LoadContext, refreshAll, useQuery } from "../lib/query.ts";
 import { route } from "../lib/route.ts";
 import { useSession } from "../lib/session.ts";
@@ -46,12 +46,16 @@ export interface Action {
   readonly confirm: string;
   readonly danger?: boolean;
   readonly inputs?: readonly Input[];
+  /** Why the action cannot be confirmed with these values of `inputs`, if so. */
+  readonly problem?: (values: Values) => string | undefined;
   /** Absent if no single command does the same. */
   readonly command?: ((values: Values) => Command) | undefined;
   readonly run?: Run;
   /** Runs again whenever one of the `inputs` changes. */
   readonly preview?: (values: Values, context: LoadContext<Preview>) => Promise<Preview>;
 }
+
+const NOT_BLANK = ".*\\S.*";
 
 const current = createStore<Action | undefined>(undefined);
 const savedActor = savedStore("actor");
@@ -152,22 +156,25 @@ interface QuestionProps {
 function Question({ action, error, onConfirm, onCancel }: QuestionProps): VNode {
   const { settings, info } = useSession();
   const auditInputs: readonly Input[] = [
-    { name: "reason", label: "Reason", required: true, pattern: ".*\\S.*", placeholder: "For the audit log" },
+    { name: "reason", label: "Reason", required: true, pattern: NOT_BLANK, placeholder: "For the audit log" },
     {
       name: "actor",
       label: "Your name",
       required: true,
+      pattern: NOT_BLANK,
       initial: savedActor.get() || settings.actor || info.caller?.name || "",
     },
   ];
   const [values, setValues] = useState(initialValues(action.inputs ?? []));
-  const [{ reason = "", actor = "" }, setAudit] = useState(initialValues(auditInputs));
+  const [typed, setAudit] = useState(initialValues(auditInputs));
+  const [reason, actor] = [typed.reason ?? "", typed.actor?.trim() ?? ""];
+  const problem = action.problem?.(values);
   const preview = useQuery<Preview | undefined, Preview>(
     values,
     async (context) => action.preview?.(values, context),
     "once",
   );
-  const run = action.run ?? (preview.loading ? undefined : preview.data?.run);
+  const run = problem ? undefined : (action.run ?? (preview.loading ? undefined : preview.data?.run));
   const confirm = () => {
     savedActor.set(actor);
     if (run) void onConfirm(run, { values, audit: { reason, actor } });
@@ -185,13 +192,18 @@ function Question({ action, error, onConfirm, onCancel }: QuestionProps): VNode 
       {action.warning && <Notice tone="warn">{action.warning}</Notice>}
       {action.note}
       <Fields inputs={action.inputs ?? []} values={values} onChange={setValues} />
+      {problem && (
+        <div role="alert">
+          <Notice tone="bad">{problem}</Notice>
+        </div>
+      )}
       {action.preview && (
         <div class="stack">
           <Loaded query={preview}>{(data) => data?.content}</Loaded>
         </div>
       )}
       <div class="audit-fields">
-        <Fields inputs={auditInputs} values={{ reason, actor }} onChange={setAudit} />
+        <Fields inputs={auditInputs} values={typed} onChange={setAudit} />
       </div>
       {error && <ActionError error={error} />}
       <div class="buttons end">
@@ -226,7 +238,7 @@ function ActionError({ error }: { readonly error: Error }): VNode {
   return (
     <div role="alert">
       <Notice tone="bad">
-        <Text of={sentence(error.message)} />{" "}
+        <Text of={message(error.message)} />{" "}
         {!isRejected && "The action may have taken effect. It is safe to try again."}
       </Notice>
     </div>

@@ -1,7 +1,7 @@
 import type { VNode } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import { downloadCsv } from "../lib/export.ts";
-import { counted, sentence } from "../lib/format.ts";
+import { counted, message } from "../lib/format.ts";
 import { Icon } from "./icon.tsx";
 import { Text } from "./text.tsx";
 
@@ -36,7 +36,7 @@ export function ExportButton({ name, header, pages }: ExportProps): VNode {
     <>
       {error && (
         <span role="alert">
-          <Text of={`The export failed. ${sentence(error.message)}`} />
+          <Text of={`The export failed. ${message(error.message)}`} />
         </span>
       )}
       <button

@@ -13,6 +13,8 @@ export interface Input {
   readonly initial?: string;
   readonly required?: boolean;
   readonly pattern?: string;
+  /** A filter ignores spaces around its value. */
+  readonly trim?: boolean;
   /** A `time` is typed in the browser's zone, which its label names. Its value is an ISO string in UTC. */
   readonly type?: "password" | "textarea" | "time";
   /** Makes it a drop-down list. */
@@ -146,7 +148,11 @@ export function Filters({
   const applied = JSON.stringify(Object.fromEntries(inputs.map(({ name }) => [name, params[name] ?? ""])));
   const [values, setValues] = useState<Values>(JSON.parse(applied));
   useLayoutEffect(() => setValues(JSON.parse(applied)), [applied]);
-  const apply = (next: Values) => (JSON.stringify(next) === applied ? refreshAll() : navigate(hrefWith(next)));
+  const apply = (typed: Values) => {
+    const next = Object.fromEntries(inputs.map(({ name, trim }) => [name, trim ? typed[name]?.trim() : typed[name]]));
+    if (JSON.stringify(next) === applied) refreshAll();
+    else navigate(hrefWith(next));
+  };
   const change = (next: Values) => {
     setValues(next);
     if (inputs.some(({ name, options }) => options && next[name] !== values[name])) apply(next);

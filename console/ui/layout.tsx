@@ -2,7 +2,7 @@
 import type { ComponentChildren, VNode } from "preact";
 import { useEffect } from "preact/hooks";
 import { ApiError } from "../lib/api.ts";
-import { sentence } from "../lib/format.ts";
+import { message } from "../lib/format.ts";
 import { type Query, refreshAll } from "../lib/query.ts";
 import { TONE_ICONS, type Tone } from "./badge.tsx";
 import { Icon, type IconName } from "./icon.tsx";
@@ -100,7 +100,7 @@ export function Failure({ error, stale = false }: { readonly error: Error; reado
   return (
     <div class="failure" role="alert">
       <Notice tone="bad">
-        <Text of={sentence(error.message)} /> {error instanceof ApiError && NEXT_STEPS[error.code]}{" "}
+        <Text of={message(error.message)} /> {error instanceof ApiError && NEXT_STEPS[error.code]}{" "}
         {stale && "The data on this page may be out of date. "}
         <button type="button" class="link" onClick={refreshAll}>
           Try again

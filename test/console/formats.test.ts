@@ -1,7 +1,7 @@
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { commandLine } from "../../console/lib/command.ts";
-import { formatCount, formatDuration } from "../../console/lib/format.ts";
+import { formatCount, formatDuration, message } from "../../console/lib/format.ts";
 import { hexDump, indentJson } from "../../console/lib/readable.ts";
 
 describe("the console's formats", () => {
@@ -33,6 +33,16 @@ describe("the console's formats", () => {
     [2_592_000_000, "30 d"],
   ])("show %d ms as %s", (ms, text) => {
     expect(formatDuration(ms)).toBe(text);
+  });
+
+  it.each([
+    ["the store is unavailable", "The store is unavailable."],
+    ["payments.csv: the file is empty", "payments.csv: the file is empty."],
+    ["the export.csv: the file is empty", "the export.csv: the file is empty."],
+    ["checkout may not use this namespace", "checkout may not use this namespace."],
+    ["to: must be a number", "to must be a number."],
+  ])("keep the letter case of a name in %j", (text, shown) => {
+    expect(message(text)).toBe(shown);
   });
 
   it("offer no command for a key that no shell can pass", () => {

@@ -119,7 +119,7 @@ describe("the console", () => {
     const download = user.page.waitForEvent("download");
     await user.press("Export CSV");
     const [header, row, end] = readFileSync(await (await download).path(), "utf8").split("\r\n");
-    expect(header).toMatch(/^\ufeffnamespace,operation,stream,key,.*,parent_key$/);
+    expect(header).toMatch(/^\ufeffnamespace,operation,stream,key,.*,parent_key,outcome,held$/);
     expect(row).toMatch(/^payments,sheet,,'=1\+1,RETRYABLE,1,,'@SUM\(A1\),/);
     expect(end).toBe("");
   });

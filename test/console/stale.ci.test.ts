@@ -22,7 +22,7 @@ it("sends only the chosen stale event from the console, and only once", { timeou
   const user = new User(page);
   await user.follow(/events dropped/i);
   await user.sees("If the sender's counter restarted");
-  await user.open("Inbox");
+  await user.follow("Open its queue in the inbox");
   await user.follow("orders");
   await user.press("Replay…");
   await user.sees("2 are stale, and will be dropped again", user.dialog);

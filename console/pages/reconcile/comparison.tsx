@@ -1,34 +1,38 @@
 /** Compares the files again whenever the operator's statements change. */
 import type { VNode } from "preact";
-import { useRef, useState } from "preact/hooks";
+import { useRef } from "preact/hooks";
 import type { Seen } from "../../../src/reconcile/bulk.ts";
 import type { RetryOptions } from "../../../src/reconcile/evidence.ts";
 import { lastLossOf } from "../../../src/reconcile/period.ts";
 import type { ReconcileOptions, Reconciliation } from "../../../src/reconcile/reconcile.ts";
-import { sentence } from "../../lib/format.ts";
+import { message } from "../../lib/format.ts";
+import { useKept } from "../../lib/kept.ts";
 import { useQuery } from "../../lib/query.ts";
 import { useSession } from "../../lib/session.ts";
 import { Loading } from "../../ui/layout.tsx";
 import { Check, Problem } from "./controls.tsx";
 import { PeriodForm } from "./period.tsx";
-import { compare } from "./reading.ts";
+import { type ChosenFile, compare } from "./reading.ts";
 import { Report } from "./report.tsx";
 import { conditionsOf, NO_MARKS, Statuses } from "./statuses.tsx";
+import { withControls } from "./wording.ts";
 
 interface ComparisonProps {
   readonly records: readonly Seen[];
-  readonly files: readonly File[];
+  readonly files: readonly ChosenFile[];
+  /** Names the files and the operation. The operator's statements are about those only. */
+  readonly scope: string;
   readonly onApplied: () => void;
   /** Undefined while the records are listed or there is no key column. The marks are kept meanwhile. */
   readonly options: (ReconcileOptions & { readonly operation: string }) | undefined;
 }
 
-export function Comparison({ records, files, options: given, onApplied }: ComparisonProps): VNode | null {
-  const [marks, setMarks] = useState(NO_MARKS);
-  const [retry, setRetry] = useState<RetryOptions>({});
-  const [onlyHeld, setOnlyHeld] = useState(false);
+export function Comparison({ records, files, scope, options: given, onApplied }: ComparisonProps): VNode | null {
+  const [marks, setMarks] = useKept("reconcile marks", scope, NO_MARKS);
+  const [retry, setRetry] = useKept<RetryOptions>("reconcile retry", scope, {});
+  const [onlyHeld, setOnlyHeld] = useKept("reconcile held", scope, false);
   /** The key column that the operator has confirmed. */
-  const [trusted, setTrusted] = useState<string>();
+  const [trusted, setTrusted] = useKept<string | undefined>("reconcile trust", scope, undefined);
   const trustKeyColumn = trusted !== undefined && trusted === given?.keyColumn;
   const lostUntil = lastLossOf(useSession().info.gapWindows);
   const options = given && { ...given, ...conditionsOf(marks), ...retry, onlyHeld, trustKeyColumn, lostUntil };
@@ -46,20 +50,29 @@ export function Comparison({ records, files, options: given, onApplied }: Compar
   return (
     <>
       {report && <Statuses report={report} isStale={data !== report} marks={marks} onChange={setMarks} />}
-      {report && <PeriodForm value={retry} onChange={setRetry} />}
+      {(report || retry.retryMissing) && <PeriodForm scope={scope} value={retry} onChange={setRetry} />}
+      {error && !report && marks !== NO_MARKS && (
+        <button type="button" class="button" onClick={() => setMarks(NO_MARKS)}>
+          Clear the meanings of the statuses
+        </button>
+      )}
       {(onlyHeld || records.some(({ hold }) => hold === "NOT_HELD")) && (
         <Check checked={onlyHeld} onChange={setOnlyHeld}>
           Only held records
         </Check>
       )}
-      {error && <Problem>{sentence(error.message.replace("add --trust-key-column", "confirm that below"))}</Problem>}
+      {error && <Problem>{message(withControls(error.message))}</Problem>}
       {(error?.message.endsWith("--trust-key-column") || trustKeyColumn) && (
         <Check checked={trustKeyColumn} onChange={(checked) => setTrusted(checked ? options.keyColumn : undefined)}>
           Every row about one of these records would have its key in the key column
         </Check>
       )}
       {!error &&
-        (report ? <Report {...{ report, options, progress }} onApplied={onApplied} /> : <Loading>{progress}</Loading>)}
+        (report ? (
+          <Report {...{ report, files, options, progress }} onApplied={onApplied} />
+        ) : (
+          <Loading>{progress}</Loading>
+        ))}
     </>
   );
 }

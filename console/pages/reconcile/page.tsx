@@ -1,8 +1,9 @@
 /** Compares unknown records with a provider's CSV export. The files are read in the browser and never uploaded. */
 import type { VNode } from "preact";
-import { useState } from "preact/hooks";
+import { useLayoutEffect, useState } from "preact/hooks";
 import { call } from "../../lib/api.ts";
-import { counted, formatBytes, sentence } from "../../lib/format.ts";
+import { counted, formatBytes, message } from "../../lib/format.ts";
+import { useKept } from "../../lib/kept.ts";
 import { useQuery } from "../../lib/query.ts";
 import type { Params } from "../../lib/route.ts";
 import { summaryOf, useSession } from "../../lib/session.ts";
@@ -13,25 +14,39 @@ import { Text } from "../../ui/text.tsx";
 import { RecordsFrame } from "../records.tsx";
 import { Comparison } from "./comparison.tsx";
 import { Check, Problem } from "./controls.tsx";
-import { type Survey, survey } from "./reading.ts";
+import { Layouts } from "./layouts.tsx";
+import { type ChosenFile, type Survey, survey } from "./reading.ts";
+import { IGNORE_CASE, KEY_IN_TEXT } from "./wording.ts";
 
 const TEXT_INPUTS: readonly Input[] = [
   { name: "result-field", label: "Result field", hint: 'For effects that return an object: id stores {"id": cell}.' },
   { name: "part", label: "Downstream key part", hint: "If the effect passed a part to derive its downstream key." },
 ];
 
+/** Each choice of files or of their layout gets a new version. */
+let versions = 0;
+const NO_FILES = { files: [] as readonly ChosenFile[], version: 0 };
+
 export function ReconcilePage({ params }: { readonly params: Params }): VNode {
   const { namespace } = useSession();
-  const operations = useOperations();
-  const [chosen, setChosen] = useState<Readonly<Record<string, string | undefined>>>(params);
-  const [ignoreCase, setIgnoreCase] = useState(false);
-  const [keyInText, setKeyInText] = useState(false);
-  const [{ files, drops }, setDropped] = useState({ files: [] as readonly File[], drops: 0 });
+  const { operations, isRanked } = useOperations();
+  const url = JSON.stringify(params);
+  const [chosen, setChosen] = useKept("reconcile fields", url, params);
+  const [ignoreCase, setIgnoreCase] = useKept("reconcile case", url, false);
+  const [keyInText, setKeyInText] = useKept("reconcile text", url, false);
+  const [{ files, version }, setChoice] = useKept("reconcile files", url, NO_FILES);
+  const setFiles = (next: readonly ChosenFile[]) => setChoice({ files: next, version: ++versions });
+  // An option that is still set from an earlier visit must not be hidden.
+  const [hasOptions] = useState(ignoreCase || keyInText || Boolean(chosen.part || chosen["result-column"]));
   const [runs, setRuns] = useState(0);
   const operation = chosen.operation ?? operations[0] ?? "";
+  // The ranking may have changed by the time the operator returns to this page.
+  useLayoutEffect(() => {
+    if (isRanked && files.length > 0 && chosen.operation === undefined) setChosen({ ...chosen, operation });
+  });
   const keyOptions = { part: chosen.part || undefined, ignoreCase, keyInText };
   const { data, error } = useQuery<Survey | string | undefined, string>(
-    [namespace, operation, drops, runs, keyOptions],
+    [namespace, operation, version, runs, keyOptions],
     async (context) => (files.length === 0 ? undefined : survey({ namespace, operation, files }, keyOptions, context)),
     "once",
   );
@@ -54,7 +69,8 @@ export function ReconcilePage({ params }: { readonly params: Params }): VNode {
         about="Finds out which unknown effects did happen. Nothing changes until you confirm."
       >
         <div class="stack padded">
-          <Drop files={files} onChange={(next) => setDropped({ files: next, drops: drops + 1 })} />
+          <Drop files={files.map(({ file }) => file)} onChange={(next) => setFiles(next.map((file) => ({ file })))} />
+          <Layouts files={files} version={version} keyColumn={keyColumn || undefined} onChange={setFiles} />
           <div class="fields">
             <Field
               input={{
@@ -66,7 +82,7 @@ export function ReconcilePage({ params }: { readonly params: Params }): VNode {
             />
             {surveyed && <Field input={keyColumnInput(surveyed, keyColumn)} {...field("key-column", keyColumn)} />}
           </div>
-          <details>
+          <details open={hasOptions}>
             <summary>More options</summary>
             <div class="fields">
               <Field
@@ -83,19 +99,20 @@ export function ReconcilePage({ params }: { readonly params: Params }): VNode {
               ))}
             </div>
             <Check checked={ignoreCase} onChange={setIgnoreCase}>
-              The provider changes the letter case of keys
+              {IGNORE_CASE}
             </Check>
             <Check checked={keyInText} onChange={setKeyInText}>
-              The export has keys inside a text
+              {KEY_IN_TEXT}
             </Check>
           </details>
         </div>
       </Card>
-      {error && <Problem>{sentence(error.message)}</Problem>}
+      {error && <Problem>{message(error.message)}</Problem>}
       {typeof data === "string" && <Loading>{data}</Loading>}
       {files.length > 0 && (
         <Comparison
-          key={`${drops} ${namespace} ${operation}`}
+          key={`${version} ${operation}`}
+          scope={`${version} ${operation}`}
           records={surveyed?.records ?? []}
           onApplied={() => setRuns(runs + 1)}
           files={files}
@@ -114,6 +131,12 @@ function Drop({
   readonly onChange: (files: File[]) => void;
 }): VNode {
   const bytes = files.reduce((sum, { size }) => sum + size, 0);
+  const choose = ({ currentTarget }: { readonly currentTarget: HTMLInputElement }) => {
+    const chosen = [...(currentTarget.files ?? [])];
+    // Otherwise the browser reports no change when a corrected file is chosen under the same name.
+    currentTarget.value = "";
+    if (chosen.length > 0) onChange(chosen);
+  };
   return (
     <label class="drop">
       <Icon name="upload" />
@@ -129,12 +152,7 @@ function Drop({
           ? `${counted(files.length, "file")}, ${formatBytes(bytes)}. A new choice replaces this one.`
           : "All files of the export together, up to 50 MB each. They stay in your browser."}
       </span>
-      <input
-        type="file"
-        multiple
-        aria-label="CSV file"
-        onChange={({ currentTarget }) => onChange([...(currentTarget.files ?? [])])}
-      />
+      <input type="file" multiple aria-label="CSV file" onChange={choose} />
     </label>
   );
 }
@@ -152,15 +170,16 @@ function keyColumnInput({ columns }: Survey, chosen: string): Input {
   };
   if (chosen !== "") return input;
   const hint =
-    "No column has the key of an unfinished record. Check the operation. For keys inside a text, see More options.";
+    "No column has the key of an unfinished record. Check the operation, the header row and the separator. " +
+    "For keys inside a text, see More options.";
   return { ...input, hint, options: [["", "Choose a column"], ...options] };
 }
 
 /** The operation with the most unknown records comes first. */
-function useOperations(): string[] {
+function useOperations(): { readonly operations: string[]; readonly isRanked: boolean } {
   const session = useSession();
   const { namespace } = session;
-  const { data: affected = [] } = useQuery(
+  const { data: affected } = useQuery(
     namespace,
     async ({ signal }) => {
       const request = { namespace, states: ["UNKNOWN"] } as const;
@@ -168,5 +187,6 @@ function useOperations(): string[] {
     },
     "once",
   );
-  return [...new Set([...affected, ...(summaryOf(session)?.operations ?? [])])];
+  const operations = [...new Set([...(affected ?? []), ...(summaryOf(session)?.operations ?? [])])];
+  return { operations, isRanked: affected !== undefined && operations.length > 0 };
 }

@@ -3,6 +3,7 @@ import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import type { RetryOptions } from "../../../src/reconcile/evidence.ts";
 import { MARGIN_MS_DEFAULT, parsePeriod } from "../../../src/reconcile/period.ts";
+import { useKept } from "../../lib/kept.ts";
 import { Fields, Form, type Input, initialValues } from "../../ui/form.tsx";
 import { Card } from "../../ui/layout.tsx";
 import { Problem } from "./controls.tsx";
@@ -34,13 +35,15 @@ const INPUTS: readonly Input[] = [
 ];
 
 export function PeriodForm({
+  scope,
   value,
   onChange,
 }: {
+  readonly scope: string;
   readonly value: RetryOptions;
   readonly onChange: (value: RetryOptions) => void;
 }): VNode {
-  const [values, setValues] = useState(initialValues(INPUTS));
+  const [values, setValues] = useKept("reconcile period", scope, initialValues(INPUTS));
   const [problem, setProblem] = useState<string>();
   const submit = () => {
     const period = parsePeriod(`${values.from}..${values.to}`, Date.now());

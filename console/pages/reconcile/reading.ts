@@ -1,4 +1,5 @@
 /** Reads the dropped files with the CLI's code, which is loaded only when it is needed. */
+import type { ChosenLayout, Layout } from "../../../src/csv/layout.ts";
 import type { Seen } from "../../../src/reconcile/bulk.ts";
 import type { ExportFile } from "../../../src/reconcile/files.ts";
 import type { ReconcileOptions, Reconciliation } from "../../../src/reconcile/reconcile.ts";
@@ -10,10 +11,14 @@ import type { LoadContext } from "../../lib/query.ts";
 const FILE_BYTES_MAX = 50_000_000;
 const CHUNK_BYTES = 2 ** 20;
 
+export interface ChosenFile extends ChosenLayout {
+  readonly file: File;
+}
+
 interface Subject {
   readonly namespace: string;
   readonly operation: string;
-  readonly files: readonly File[];
+  readonly files: readonly ChosenFile[];
 }
 
 export interface Survey {
@@ -31,8 +36,9 @@ export async function survey(
   context: LoadContext<string>,
 ): Promise<Survey> {
   const { signal, partial } = context;
-  const large = files.find(({ size }) => size > FILE_BYTES_MAX);
-  if (large) throw new Error(`${large.name} is larger than 50 MB: use onceward reconcile, which reads up to 1 GiB`);
+  const large = files.find(({ file }) => file.size > FILE_BYTES_MAX)?.file;
+  if (large)
+    throw new Error(`${large.name}: the file is larger than 50 MB. Use onceward reconcile, which reads up to 1 GiB`);
   const onProgress = (count: number) => partial(`Listed ${counted(count, "record")}…`);
   const [listed, { keyColumnsOf }] = await Promise.all([
     listMatching({ ns: namespace, operation }, { signal, onProgress }),
@@ -40,7 +46,11 @@ export async function survey(
   ]);
   const records = listed.filter(({ address }) => address.operation === operation);
   const perFile: Survey["columns"][] = [];
-  for (const file of files) perFile.push(await keyColumnsOf(records, exportFile(file, context), options));
+  for (const file of files) {
+    // As in the comparison, a further file's header is one that has the key column.
+    const keyColumn = perFile[0]?.toSorted((a, b) => b.matches - a.matches)[0]?.column;
+    perFile.push(await keyColumnsOf(records, exportFile(file, context), { ...options, keyColumn }));
+  }
   const matchesOf = (name: string) =>
     perFile.flat().reduce((sum, { column, matches }) => sum + (column === name ? matches : 0), 0);
   return { records, columns: (perFile[0] ?? []).map(({ column }) => ({ column, matches: matchesOf(column) })) };
@@ -48,7 +58,7 @@ export async function survey(
 
 export async function compare(
   records: readonly Seen[],
-  files: readonly File[],
+  files: readonly ChosenFile[],
   options: ReconcileOptions,
   context: LoadContext<string>,
 ): Promise<Reconciliation> {
@@ -60,13 +70,26 @@ export async function compare(
   );
 }
 
-function exportFile(file: File, { signal, partial }: LoadContext<string>): ExportFile {
+/** Undefined for a file that cannot be read. The survey reports why. */
+export async function layoutsOf(
+  files: readonly ChosenFile[],
+  keyColumn: string | undefined,
+  { signal }: Pick<LoadContext<never>, "signal">,
+): Promise<(Layout | undefined)[]> {
+  const exported = files.map((file) => exportFile(file, { signal, partial() {} }));
+  return (await library()).layoutsOf(exported, keyColumn);
+}
+
+function exportFile({ file, ...layout }: ChosenFile, { signal, partial }: LoadContext<string>): ExportFile {
+  // A browser does not read a file that has changed since it was chosen.
+  const changed = () => Promise.reject(new Error(`${file.name}: the file has changed or is gone. Choose it again`));
   async function* bytes(): AsyncGenerator<Uint8Array> {
     for (let at = 0; at < file.size; at += CHUNK_BYTES) {
       signal.throwIfAborted();
       partial(`Read ${formatBytes(at)} of ${formatBytes(file.size)}…`);
-      yield new Uint8Array(await file.slice(at, at + CHUNK_BYTES).arrayBuffer());
+      const chunk = file.slice(at, at + CHUNK_BYTES);
+      yield new Uint8Array(await chunk.arrayBuffer().catch(changed));
     }
   }
-  return { name: file.name, savedAt: file.lastModified, bytes };
+  return { name: file.name, ...layout, savedAt: file.lastModified, bytes };
 }

@@ -24,18 +24,22 @@ import { type Column, Table } from "../../ui/table.tsx";
 import { Text } from "../../ui/text.tsx";
 import { RecordLink } from "../records.tsx";
 import { Problem } from "./controls.tsx";
+import type { ChosenFile } from "./reading.ts";
+import { withControls } from "./wording.ts";
 
 const ROWS_SHOWN_MAX = 20;
 
 interface ReportProps {
   readonly report: Reconciliation;
+  readonly files: readonly ChosenFile[];
   readonly options: ReconcileOptions & { readonly operation: string };
   /** Set while a newer comparison runs: its progress. This report cannot be applied then. */
   readonly progress: string | undefined;
   readonly onApplied: () => void;
 }
 
-export function Report({ report, options, progress, onApplied }: ReportProps): VNode {
+export function Report({ progress, ...applied }: ReportProps): VNode {
+  const { report, options } = applied;
   const { namespace } = useSession();
   const { files, found, failed, missing, undecided, repeated, rows } = report;
   const decisions = decisionsOf(report);
@@ -43,17 +47,11 @@ export function Report({ report, options, progress, onApplied }: ReportProps): V
   const retried = missing.filter(({ retry }) => retry).length;
   const placeOf = (file: string, row: number) => <Text of={files.length > 1 ? `${row} of ${file}` : `${row}`} short />;
   const key: Column<Found | Noted> = ["Key", "main", ({ record }) => <RecordLink of={record.address} />];
-  const noted: readonly Column<Noted>[] = [key, ["Why", "wide", ({ note }) => <Text of={note} />]];
+  const noted: readonly Column<Noted>[] = [key, ["Why", "wide", ({ note }) => <Text of={withControls(note)} />]];
   const foundColumns: readonly Column<Found>[] = [
     key,
     options.resultColumn !== undefined && ["Result", "wide", ({ result }) => <Text of={result} code short />],
     ["Row", "wide", ({ file, row }) => placeOf(file, row)],
-  ];
-  const repeatedColumns: readonly Column<RepeatedKey>[] = [
-    ["Key", "main", ({ key }) => <Text of={key} code short />],
-    ["Times", "number", ({ count }) => count],
-    ["First row", "wide", ({ firstFile, firstRow }) => placeOf(firstFile, firstRow)],
-    ["Last row", "wide", ({ lastFile, lastRow }) => placeOf(lastFile, lastRow)],
   ];
   return (
     <>
@@ -65,7 +63,7 @@ export function Report({ report, options, progress, onApplied }: ReportProps): V
               <Icon name="download" /> Export report
             </button>
             {decisions.length > 0 && obstacle === undefined && (
-              <ActionButton primary action={() => applyAction(namespace, { report, options, onApplied })}>
+              <ActionButton primary action={() => applyAction(namespace, applied)}>
                 Apply to {counted(decisions.length, "record")}…
               </ActionButton>
             )}
@@ -104,7 +102,7 @@ export function Report({ report, options, progress, onApplied }: ReportProps): V
           icon="warning"
         />
       </div>
-      <Part title="Repeated keys: possible double charges" rows={repeated} columns={repeatedColumns} />
+      <Part title="Repeated keys: possible double charges" rows={repeated} columns={repeatedColumns(placeOf)} />
       <Part title="Undecided" rows={undecided} columns={noted} />
       <Part
         title="Not in the file"
@@ -124,13 +122,22 @@ export function Report({ report, options, progress, onApplied }: ReportProps): V
   );
 }
 
+function repeatedColumns(placeOf: (file: string, row: number) => VNode): readonly Column<RepeatedKey>[] {
+  return [
+    ["Key", "main", ({ key }) => <Text of={key} code short />],
+    ["Times", "number", ({ count }) => count],
+    ["First row", "wide", ({ firstFile, firstRow }) => placeOf(firstFile, firstRow)],
+    ["Last row", "wide", ({ lastFile, lastRow }) => placeOf(lastFile, lastRow)],
+  ];
+}
+
 function warningsOf(report: Reconciliation): readonly string[] {
   const noResult = noResultWarning(report, "open More options and choose a result column");
   const ofRetries = retryWarningsOf(decisionsOf(report), 'check "Only held records"');
   return [...report.warnings, ...ofRetries, ...(noResult === undefined ? [] : [noResult])];
 }
 
-function applyAction(namespace: string, { report, options, onApplied }: Omit<ReportProps, "progress">): Action {
+function applyAction(namespace: string, { report, files, options, onApplied }: Omit<ReportProps, "progress">): Action {
   const decisions = decisionsOf(report);
   const names = report.files.map(({ name }) => name);
   const pairs = (all: ReconcileOptions["where"] = []) => all.map((pair) => pair.join("="));
@@ -138,7 +145,9 @@ function applyAction(namespace: string, { report, options, onApplied }: Omit<Rep
     Happened: options.where,
     "Did not happen": options.failedWhere,
     "Only started": options.startedWhere,
+    Undecided: options.undecidedWhere,
   };
+  const isChosen = files.some(({ headerRow, separator }) => headerRow ?? separator);
   const period = options.retryMissing && periodText(options.retryMissing);
   return {
     title: sentence(summaryOf(decisions)).slice(0, -1),
@@ -163,9 +172,12 @@ function applyAction(namespace: string, { report, options, onApplied }: Omit<Rep
         namespace,
         operation: options.operation,
         "key-column": options.keyColumn,
+        "header-row": isChosen && report.files.map(({ headerRow }) => `${headerRow}`),
+        separator: isChosen && report.files.map(({ separator }) => separator),
         where: pairs(options.where),
         "failed-where": pairs(options.failedWhere),
         "started-where": pairs(options.startedWhere),
+        "undecided-where": pairs(options.undecidedWhere),
         "all-succeeded": options.allSucceeded,
         "retry-missing": period,
         margin: period !== undefined && options.margin !== undefined && `${options.margin / 1000}s`,
@@ -225,7 +237,7 @@ function reportRows({ found, failed, missing, undecided, repeated }: Reconciliat
       "",
       `${count} times from row ${firstRow} of ${firstFile} to row ${lastRow} of ${lastFile}`,
     ]),
-    ...undecided.map((one) => row("undecided", one, one.note)),
+    ...undecided.map((one) => row("undecided", one, withControls(one.note))),
     ...missing.map((one) => row("missing", one, one.retry ? "within the period" : one.note)),
     ...failed.map((one) => row("failed", one, one.note)),
     ...found.map((one) => row("found", one, `row ${one.row} of ${one.file}`)),

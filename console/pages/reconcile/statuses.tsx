@@ -25,6 +25,7 @@ const ABOUT =
   '"Only started" is for a value whose outcome follows in another row.';
 
 export interface Marks {
+  /** Has an undecided value only if the operator chose that. */
   readonly values: readonly { readonly column: string; readonly value: string; readonly meaning: Meaning }[];
   /** The columns that the operator has added or marked. */
   readonly columns: readonly string[];
@@ -36,7 +37,13 @@ export const NO_MARKS: Marks = { values: [], columns: [], allSucceeded: false };
 export function conditionsOf({ values, allSucceeded }: Marks): Conditions {
   const pairs = (wanted: Meaning) =>
     values.filter(({ meaning }) => meaning === wanted).map(({ column, value }) => [column, value] as const);
-  return { where: pairs("happened"), failedWhere: pairs("failed"), startedWhere: pairs("started"), allSucceeded };
+  return {
+    where: pairs("happened"),
+    failedWhere: pairs("failed"),
+    startedWhere: pairs("started"),
+    undecidedWhere: pairs("undecided"),
+    allSucceeded,
+  };
 }
 
 interface StatusesProps {
@@ -52,22 +59,24 @@ export function Statuses({ report, isStale, marks, onChange }: StatusesProps): V
     marks.columns.includes(one.column) || (!one.hasMore && report.statuses.some(({ column }) => column === one.column));
   const shown = report.columns.filter(isShown);
   const others = report.columns.filter((one) => one.column !== "" && !one.hasMore && !isShown(one));
-  // Until a value is marked as happened, plain words for success count as that, as they do in the CLI.
-  const hasHappened = marks.values.some(({ meaning }) => meaning === "happened");
+  // Until one of its values is marked as happened, a column's plain words for success count as that, as in the CLI.
+  const happened = marks.values.filter(({ meaning }) => meaning === "happened");
+  const hasHappened = happened.length > 0;
   const isMarked = (column: string, value: string) =>
     marks.values.find((mark) => mark.column === column && mark.value === value);
   // Only the operator knows which type is this operation's, so none is preselected.
   const mayPreselect = (column: string) =>
-    !hasHappened && !isStale && !report.unnamedStatuses.some((one) => one.column === column);
+    !isStale && ![...happened, ...report.unnamedStatuses].some((one) => one.column === column);
   const meaningOf = (column: string, { value, meaning }: ValueCount): Meaning =>
     isMarked(column, value)?.meaning ?? (meaning === "happened" && mayPreselect(column) ? meaning : "undecided");
   const mark = (column: string, value: string, meaning: Meaning) => {
-    const values = shown
+    const others = shown
       .flatMap((one) =>
         one.values.map((count) => ({ column: one.column, value: count.value, meaning: meaningOf(one.column, count) })),
       )
-      .map((one) => (one.column === column && one.value === value ? { ...one, meaning } : one))
-      .filter((one) => one.meaning !== "undecided");
+      .filter((one) => one.column !== column || one.value !== value)
+      .filter((one) => one.meaning !== "undecided" || isMarked(one.column, one.value));
+    const values = [...others, { column, value, meaning }];
     onChange({ ...marks, values, columns: [...new Set([...marks.columns, column])] });
   };
   return (
