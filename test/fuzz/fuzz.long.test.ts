@@ -23,8 +23,8 @@ describe("pathological shapes at rising sizes", { timeout: 900_000 }, () => {
     await expect(fuzzGrowth(name, { seed: 39, shapes: 60 })).resolves.toBeUndefined();
   });
 
-  it("show a parser that searches the rest of its input for each byte", () => {
+  it("show a parser that searches the rest of its input for each byte", async () => {
     const run = (input: Buffer) => input.map((_, offset) => input.indexOf(1, offset));
-    expect(() => checkGrowth({ bytes: 2 ** 22, run }, Buffer.alloc)).toThrow(/bytes take/);
+    await expect(checkGrowth({ bytes: 2 ** 22, run }, Buffer.alloc)).rejects.toThrow(/bytes take/);
   });
 });

@@ -35,10 +35,13 @@ export async function fuzzGrowth(
 }
 
 /** Throws if `run` costs far more than in proportion at one of the larger sizes. */
-export function checkGrowth({ bytes, run }: Omit<GrowthTarget, "shape">, build: (bytes: number) => Buffer): void {
-  const cpuUs = (input: Buffer) => {
+export async function checkGrowth(
+  { bytes, run }: Omit<GrowthTarget, "shape">,
+  build: (bytes: number) => Buffer,
+): Promise<void> {
+  const cpuUs = async (input: Buffer) => {
     const before = process.threadCpuUsage();
-    run(input);
+    await run(input);
     const { user, system } = process.threadCpuUsage(before);
     return user + system;
   };
@@ -46,7 +49,7 @@ export function checkGrowth({ bytes, run }: Omit<GrowthTarget, "shape">, build: 
   for (const size of [bytes / FACTOR, bytes]) {
     const [small, large] = [build(size / FACTOR), build(size)];
     for (let measured = 1; ; measured++) {
-      const [smallUs, largeUs] = [cpuUs(small), cpuUs(large)];
+      const [smallUs, largeUs] = [await cpuUs(small), await cpuUs(large)];
       if (largeUs < Math.max(MEASURABLE_US, COST_FACTOR_MAX * smallUs)) break;
       if (measured < MEASUREMENTS_MAX) continue;
       throw new Error(`${small.length} bytes take ${smallUs} µs of CPU, but ${large.length} bytes take ${largeUs} µs`);
@@ -62,6 +65,6 @@ if (import.meta.main) {
     const { description, build } = target.shape(random);
     // Written synchronously, because the process may run out of memory next.
     writeSync(process.stdout.fd, `shape ${n}, ${description}\n`);
-    checkGrowth(target, build);
+    await checkGrowth(target, build);
   }
 }
