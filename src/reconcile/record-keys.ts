@@ -110,6 +110,9 @@ interface KeyMatch<Item> {
   readonly text?: string;
 }
 
+/** A hint searches the cell again for each record that it names, so a longer cell holds its records without one. */
+const HINTED_MAX = 4096;
+
 const LOOSER: readonly KeyOptions[] = [
   {},
   { ignoreCase: true },
@@ -119,6 +122,7 @@ const LOOSER: readonly KeyOptions[] = [
 
 /** The fewest options to add so that a key column with this cell would name the record; undefined if none does. */
 export function optionsToMatch(cell: string, { exact }: Forms, given: KeyOptions): KeyOptions | undefined {
+  if (cell.length > HINTED_MAX) return undefined;
   return LOOSER.find((added) => new KeyIndex([exact], (keys) => keys, { ...given, ...added }).match(cell).items.length);
 }
 

@@ -104,6 +104,7 @@ export class SimilarKeys<Item> {
   readonly #byRun = new Map<string, Entry<Item>[]>();
   readonly #shortLengths = new Set<number>();
   readonly #longLengths = new Set<number>();
+  readonly #longest: number;
   /** The hashes of the long keys' starts. */
   readonly #starts = new Set<number>();
   readonly #byStart: readonly Entry<Item>[];
@@ -124,6 +125,7 @@ export class SimilarKeys<Item> {
       (text.length < DISTINCT_LENGTH ? this.#shortLengths : this.#longLengths).add(text.length);
       if (text.length >= DISTINCT_LENGTH) this.#starts.add(hashAt(text, 0));
     }
+    this.#longest = Math.max(0, ...this.#longLengths);
     this.#byStart = entries.toSorted((a, b) => byStart(a.text, b.text));
     this.#byEnd = entries.toSorted((a, b) => byEnd(a.text, b.text));
   }
@@ -172,14 +174,16 @@ export class SimilarKeys<Item> {
         if (this.#shortLengths.has(length)) report(from, length);
       }
     }
+    let boundSet: ReadonlySet<number> | undefined;
     for (let from = 0; from + DISTINCT_LENGTH <= text.length; from++) {
       if (!this.#starts.has(hashAt(text, from))) continue;
+      boundSet ??= new Set(bounds);
       for (const length of this.#longLengths) {
         const to = from + length;
-        if (to <= text.length && (!splitsNumber(text, to) || bounds.includes(to))) report(from, length);
+        if (to <= text.length && (boundSet.has(to) || !splitsNumber(text, to))) report(from, length);
       }
       // A prefix was added, and the end no longer fitted.
-      if (from > 0) this.#findByStart(text.slice(from), found);
+      if (from > 0 && text.length - from < this.#longest) this.#findByStart(text.slice(from), found);
     }
   }
 

@@ -8,7 +8,7 @@ import { RequestDigest } from "../../src/proxy/guard/fingerprint.ts";
 import { keyInBody, keyInHeader } from "../../src/proxy/guard/key.ts";
 import { HEAD_BYTES_MAX } from "../../src/proxy/listener.ts";
 import { parseBody, partAt, sequenceIn } from "../../src/proxy/webhooks/payload.ts";
-import { EXPORT_GRAMMAR, KEY_VARIANTS, searchExport } from "./keys-in-text.ts";
+import { EXPORT_GRAMMARS, KEY_VARIANTS, searchExport } from "./keys-in-text.ts";
 import { type Grammar, pick, protobufShape, type Shape, textShape } from "./shapes.ts";
 import { withVariant } from "./target.ts";
 import { GRPC, JSON_ROUTES, SIGNED_SENDERS, TARGETS, webhooks } from "./targets.ts";
@@ -219,7 +219,7 @@ const keysInText: GrowthTarget = {
   bytes: 512 * 1024,
   shape(random) {
     const variant = Math.floor(random() * KEY_VARIANTS.length);
-    return forVariant(variant, `keys of variant ${variant}`, textShape(EXPORT_GRAMMAR, random));
+    return forVariant(variant, `keys of variant ${variant}`, textShape(pick(EXPORT_GRAMMARS, random), random));
   },
   run: searchExport,
 };

@@ -13,18 +13,30 @@ const KEYS: ReadonlyArray<(n: number) => string> = [
   (n) => `subscription-renewal-n${n.toString(36)}`,
   (n) => `n${n.toString(36)}-subscription-renewal`,
   () => "renewal-1",
-  (n) => "a".repeat(1 + (n % 40)),
+  (n) => "a".repeat(1 + (n % 12)),
   (n) => String(100_000 + n),
 ];
 export const KEY_VARIANTS = KEYS.flatMap((keyOf) => [false, true].map((keyInText) => ({ keyOf, keyInText })));
 
 const WORDS = ["subscription", "subscription-renewal-", "subscription-renewal-§", "renewal-1", "a", "1", "§", " ", "-"];
 
-/** Many rows, each with short cells. */
-export const EXPORT_GRAMMAR: Grammar = {
-  frames: [["key,description,status\n", ""]],
-  pieces: WORDS.flatMap((word) => [`§ ${word},,paid\n`, `${word},§,paid\n`, `§,§ ${word},paid\n`]),
-};
+const HEADER = "key,description,status\n";
+
+/** Many rows, or one long cell: in the key column, in another column, or above the header. */
+export const EXPORT_GRAMMARS: readonly Grammar[] = [
+  {
+    frames: [[HEADER, ""]],
+    pieces: WORDS.flatMap((word) => [`§ ${word},,paid\n`, `${word},§,paid\n`, `§,§ ${word},paid\n`]),
+  },
+  {
+    frames: [
+      [HEADER, ",,paid\n"],
+      [`${HEADER}x,`, ",paid\n"],
+      ["", `\n${HEADER}x,,paid\n`],
+    ],
+    pieces: WORDS,
+  },
+];
 
 export async function searchExport(input: Buffer): Promise<void> {
   const { keyOf, keyInText } = variantOf(input, KEY_VARIANTS);
