@@ -232,7 +232,8 @@ def test_a_write_to_another_database_is_rejected_before_it_runs(client, key, row
 
 
 @pytest.mark.parametrize(
-    "statement", ["CALL credit(1)", "/* job */ DO $$ BEGIN END $$", b"DELETE FROM absent", SQL("DELETE FROM absent")]
+    "statement",
+    ["CALL pay(1)", "/* it's */ DO 'BEGIN END'", "SET work_mem = 64; DELETE FROM t", b"TRUNCATE t", SQL("TRUNCATE t")],
 )
 def test_only_queries_run_on_another_database(key, statement):
     def run(sql):
@@ -245,7 +246,7 @@ def test_only_queries_run_on_another_database(key, statement):
 
     with pytest.raises(RuntimeError, match="using='billing'"):
         run(statement)
-    assert run("WITH one AS (SELECT abs(-1)) SELECT * FROM one") == 1
+    assert run(b"WITH one AS (SELECT abs(-1), '(update x); call') SELECT * FROM one; -- done") == 1
 
 
 def test_once_has_no_default_retry_window(key, rows):

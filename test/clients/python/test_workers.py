@@ -15,6 +15,7 @@ import dramatiq
 import httpx
 import pytest
 import worker_celery
+from celery.exceptions import Reject
 from dramatiq.brokers.stub import StubBroker
 from support import LONG_LEASE, running, until
 
@@ -177,6 +178,35 @@ def test_a_task_inherits_from_its_apps_class_when_called_directly_or_eagerly(bas
     assert (double.max_retries, double.acks_late) == (7, True)
     with mock.patch.object(double.__class__, "run", return_value="mocked"):
         assert double(2) == ["in context", "mocked"]
+
+
+def test_the_apps_task_class_is_initialized():
+    def initialize(self):
+        self.rate = 3
+
+    app = celery.Celery(task_cls=type("Rated", (celery.Task,), {"__init__": initialize}), set_as_current=False)
+
+    @app.task(base=onceward.celery.Task, bind=True, shared=False)
+    def convert(self, cents):
+        return self.rate * cents
+
+    assert convert(2) == 6
+
+
+def test_a_retry_that_cannot_be_sent_is_requeued_despite_autoretry_for(client, key):
+    def charge():
+        raise onceward.Retryable("busy")
+
+    app = celery.Celery(broker="memory://", set_as_current=False)
+
+    @app.task(base=onceward.celery.Task, shared=False, autoretry_for=(Exception,), dont_autoretry_for=(KeyError,))
+    def pay():
+        client.once("charge", key, charge)
+
+    pay.push_request(id=key, called_directly=False, args=(), kwargs={})
+    with mock.patch.object(pay, "apply_async", side_effect=OSError), pytest.raises(Reject) as raised:
+        pay.run()
+    assert raised.value.requeue
 
 
 def test_celerys_own_retry_does_not_wait_for_the_lease(tasks, key):

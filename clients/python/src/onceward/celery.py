@@ -9,7 +9,7 @@ from functools import partial, wraps
 from typing import Any, Self
 
 import celery
-from celery.exceptions import Reject, Retry, SoftTimeLimitExceeded, TaskPredicate
+from celery.exceptions import Ignore, Reject, Retry, SoftTimeLimitExceeded, TaskPredicate
 
 from ._current import IS_RETRIED
 from ._errors import NotRun, OncewardError, Outcome, with_causes
@@ -36,26 +36,34 @@ class Task(celery.Task):  # type: ignore[misc]  # Celery has no type annotations
 
     def __new__(cls, *_: Any, **__: Any) -> Self:
         """Wraps `run` instead of overriding `__call__`, which another base class, such as Flask's, may bypass."""
-        task: Self = super().__new__(cls)
+        task: Self = super().__new__(_with_app_class(cls))
 
         @wraps(task.run)
         def run(*args: Any, **named: Any) -> Any:
-            own = inspect.getattr_static(cls, "run")  # `task_annotations` or a mock may have replaced it since.
-            bound = own.__get__(task, cls) if hasattr(own, "__get__") else own
+            own = inspect.getattr_static(type(task), "run")  # `task_annotations` or a mock may have replaced it.
+            bound = own.__get__(task, type(task)) if hasattr(own, "__get__") else own
             return _run_with_retries(task, partial(bound, *args, **named))
 
         task.run = run
         return task
 
-    @classmethod
-    def bind(cls, app: celery.Celery) -> Any:
-        """Makes a decorated function inherit from the app's task class too, which `base=` would otherwise replace."""
-        is_decorated = "app" in vars(cls) and "run" in vars(cls)
-        if is_decorated and not issubclass(cls, app.Task):
-            cls.__bases__ = (*(base for base in cls.__bases__ if not issubclass(app.Task, base)), app.Task)
-        # Otherwise an inherited `autoretry_for` could drop a task that was to be requeued.
-        cls.dont_autoretry_for = (*getattr(cls, "dont_autoretry_for", ()), Reject)
-        return super().bind(app)
+
+class _Requeue(Reject, Ignore):  # type: ignore[misc]
+    """As an `Ignore`, it passes `autoretry_for`, which would drop the task if the broker failed again."""
+
+
+def _with_app_class(cls: type[Any]) -> type[Any]:
+    """Makes a decorated function inherit from the app's task class too, which `base=` would otherwise replace."""
+    app = vars(cls).get("app")
+    if app is None or "run" not in vars(cls) or issubclass(cls, app.Task):
+        return cls
+    try:
+        return type(cls.__name__, (cls, app.Task), {"__module__": cls.__module__, "__doc__": cls.__doc__})
+    except TypeError as error:
+        error.add_note(
+            f"The base of {cls.name} conflicts with the app's task_cls: put its mixins before onceward's Task"
+        )
+        raise
 
 
 def _run_with_retries(task: Task, run: Callable[[], Any]) -> Any:
@@ -79,7 +87,7 @@ def _run_with_retries(task: Task, run: Callable[[], Any]) -> Any:
         try:
             again.apply_async()
         except Exception as failure:
-            raise Reject(failure, requeue=True) from error
+            raise _Requeue(failure, requeue=True) from error
         raise Retry(exc=error, when=delay, sig=again) from error
     finally:
         IS_RETRIED.reset(outside)

@@ -47,7 +47,8 @@ def only_alias_of(own: Any) -> Iterator[None]:
 
     def observe(execute: Callable[..., Any], sql: Any, params: Any, many: bool, context: Any) -> Any:
         other = context["connection"]
-        text = sql.as_string(other.connection) if hasattr(sql, "as_string") else str(sql)
+        text = sql.as_string(other.connection) if hasattr(sql, "as_string") else sql
+        text = text.decode(errors="replace") if isinstance(text, bytes) else text
         if not is_query(text) and RUNNING.get() is attempt:  # An inner call protects its own writes.
             if "onceward_effects" in text:
                 guarded.add(other.alias)

@@ -7,17 +7,16 @@ import re
 _READ = re.compile(r"\s*(SELECT|SAVEPOINT|RELEASE|ROLLBACK)\b", re.IGNORECASE)
 _CALL = re.compile(r"\b(?!(COUNT|SUM|MIN|MAX|AVG|EXISTS|COALESCE|UPPER|LOWER)\()\w+\(", re.IGNORECASE)
 """A SELECT that calls any other function may write."""
-_COMMENTS = r"(\s|/\*.*?\*/|--[^\n]*)*+"
+_TEXT = re.compile(r"""/\*.*?\*/|--[^\n]*|'[^']*'|"[^"]*"|`[^`]*`""", re.DOTALL)
+"""Comments, strings and quoted names."""
 _QUERY = re.compile(
-    _COMMENTS
-    + r"""( \( | (SELECT|WITH|VALUES|TABLE|SHOW|EXPLAIN|DESCRIBE|PRAGMA|DECLARE|FETCH|CLOSE)\b
+    r"""\s*( \( | (SELECT|WITH|VALUES|TABLE|SHOW|EXPLAIN|DESCRIBE|PRAGMA|DECLARE|FETCH|CLOSE)\b
     | (SET|RESET|LOCK|BEGIN|START|COMMIT|SAVEPOINT|RELEASE|ROLLBACK)\b
     )""",
-    re.IGNORECASE | re.DOTALL | re.VERBOSE,
+    re.IGNORECASE | re.VERBOSE,
 )
 _WRITE = re.compile(
-    _COMMENTS
-    + r"""
+    r"""(\s|/\*.*?\*/|--[^\n]*)*+
     ( (INSERT|UPDATE|DELETE|MERGE|REPLACE|TRUNCATE)\b
     | WITH\b.*[()]\s*(INSERT|UPDATE|DELETE|MERGE)\s
     )""",
@@ -36,5 +35,6 @@ def is_write(sql: object) -> bool:
 
 
 def is_query(sql: str) -> bool:
-    """Whether the statement is meant only to read, or to control a transaction or a session."""
-    return bool(_QUERY.match(sql)) and not is_write(sql)
+    """Whether every statement is meant only to read, or to control a transaction or a session."""
+    statements = filter(str.strip, _TEXT.sub(" ", sql).split(";"))
+    return all(_QUERY.match(statement) and not is_write(statement) for statement in statements)
