@@ -15,11 +15,6 @@ public final class SpringStarter {
     }
   }
 
-  /** Whether the current Spring transaction holds the row of an effect. */
-  public static boolean hasRowInTransaction() {
-    return Spring.isInTransaction() && SpringTransaction.current().hasRow;
-  }
-
   /** Adds a suppressed exception that does not change the outcome. */
   public static void addNote(Throwable thrown, String message, Throwable cause) {
     Suppressed.addNote(thrown, message, cause);

@@ -4,6 +4,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import com.onceward.v1.Record;
 import jakarta.persistence.EntityManager;
 import jakarta.persistence.EntityManagerFactory;
 import jakarta.persistence.LockModeType;
@@ -120,6 +121,10 @@ class AfterCommitTest {
     assertEquals(1, charges);
   }
 
+  private void assertUnfinished() {
+    assertEquals(Record.State.UNKNOWN, Shop.stateOf("book", ref));
+  }
+
   private void assertRetryBooksOnce(Runnable callback) {
     assertFails(() -> afterCommit(callback));
     assertEquals(List.of(), Ledger.amounts(ref));
@@ -185,20 +190,20 @@ class AfterCommitTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"jpa=false", "jpa=true"})
-  void itIsRejectedWhereARetryWouldSkipTheCallback(String properties) {
+  void aFailedCallStaysUnfinishedIfARetrySkipsTheCallback(String properties) {
     start(properties);
-    failures = 0;
     Runnable order =
         () -> {
           insert(OTHER);
           register(this::book);
         };
-    Shop.assertRejected("skip it", () -> book(ref + " order", order));
-    assertEquals(List.of(List.of(OTHER), 0), List.of(Ledger.amounts(ref), charges));
-
+    assertFails(() -> book(ref + " order", order));
     book(ref + " order", order);
-    book();
-    assertOneCharge(OTHER, DEBIT, CREDIT);
+    assertEquals(List.of(OTHER), Ledger.amounts(ref));
+    assertUnfinished();
+
+    book(ref + " next order", order);
+    assertOneCharge(OTHER, OTHER, DEBIT, CREDIT);
   }
 
   @ParameterizedTest
@@ -213,6 +218,7 @@ class AfterCommitTest {
         };
     Shop.assertRejected("REQUIRES_NEW", () -> afterCommit(callback));
     assertEquals(List.of(), Ledger.amounts(ref));
+    assertUnfinished();
 
     afterCommit(() -> separate().executeWithoutResult(status -> callback.run()));
     assertOneCharge(OTHER, DEBIT, CREDIT);

@@ -5,6 +5,9 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.onceward.v1.AdminServiceGrpc;
 import com.onceward.v1.ForgetRequest;
+import com.onceward.v1.GetRequest;
+import com.onceward.v1.IdempotencyServiceGrpc;
+import com.onceward.v1.Record;
 import io.github.onceward.Onceward;
 import io.github.onceward.spring.OncewardAutoConfiguration;
 import io.grpc.ManagedChannel;
@@ -86,12 +89,25 @@ class Shop {
 
   /** As if the record's tombstone had expired. */
   static void forget(String operation, String key) {
-    ManagedChannel channel =
-        ManagedChannelBuilder.forTarget(System.getenv("ONCEWARD_ADDRESS")).usePlaintext().build();
+    ManagedChannel channel = connect();
     ForgetRequest.Builder forget = ForgetRequest.newBuilder().setReason("expired");
     forget.getAddressBuilder().setOperation(operation).setKey(key);
     AdminServiceGrpc.newBlockingStub(channel).forget(forget.build());
     channel.shutdownNow();
+  }
+
+  static Record.State stateOf(String operation, String key) {
+    ManagedChannel channel = connect();
+    GetRequest.Builder get = GetRequest.newBuilder();
+    get.getAddressBuilder().setOperation(operation).setKey(key);
+    Record found = IdempotencyServiceGrpc.newBlockingStub(channel).get(get.build()).getRecord();
+    channel.shutdownNow();
+    return found.getState();
+  }
+
+  private static ManagedChannel connect() {
+    String address = System.getenv("ONCEWARD_ADDRESS");
+    return ManagedChannelBuilder.forTarget(address).usePlaintext().build();
   }
 
   /** Starts and stops an application that has only the starter and this bean. */
