@@ -81,6 +81,8 @@ export function fileCases(scene: Scene): void {
     await user.sees("m-1", table(user, "Undecided"));
     await user.choose("Meaning of Status Declined", "Did not happen");
     await user.sees("m-3", table(user, "Did not happen"));
+    await user.choose("Separator", "Comma");
+    await user.sees("m-3", table(user, "Did not happen"));
     const meanings = ["Paid", "Completed"].map((value) => field(user, `Meaning of Status ${value}`).inputValue());
     expect(await Promise.all(meanings)).toEqual(["undecided", "undecided"]);
     await user.press("Apply to 1 record…");
@@ -120,6 +122,9 @@ export function fileCases(scene: Scene): void {
     await user.sees("Apply to 3 records…");
     expect(await field(user, "Meaning of Status Declined").inputValue()).toBe("failed");
     expect(await field(user, "Export starts").inputValue()).toBe("2020-01-01 00:00 UTC");
+    await visit(user, "overview");
+    await visit(user, "reconcile");
+    await user.sees("again.csv");
   });
 }
 

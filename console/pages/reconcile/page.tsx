@@ -23,9 +23,18 @@ const TEXT_INPUTS: readonly Input[] = [
   { name: "part", label: "Downstream key part", hint: "If the effect passed a part to derive its downstream key." },
 ];
 
-/** Each choice of files or of their layout gets a new version. */
+/** Each choice of files or of their layout gets a new version. `chosenAs` is the version that chose the files. */
 let versions = 0;
-const NO_FILES = { files: [] as readonly ChosenFile[], version: 0 };
+const NO_FILES = { files: [] as readonly ChosenFile[], version: 0, chosenAs: 0 };
+
+function useFiles(namespace: string) {
+  const [choice, setChoice] = useKept("reconcile files", namespace, NO_FILES);
+  return {
+    ...choice,
+    setFiles: (files: readonly ChosenFile[]) => setChoice({ files, version: ++versions, chosenAs: versions }),
+    setLayouts: (files: readonly ChosenFile[]) => setChoice({ ...choice, files, version: ++versions }),
+  };
+}
 
 export function ReconcilePage({ params }: { readonly params: Params }): VNode {
   const { namespace } = useSession();
@@ -34,8 +43,7 @@ export function ReconcilePage({ params }: { readonly params: Params }): VNode {
   const [chosen, setChosen] = useKept("reconcile fields", url, params);
   const [ignoreCase, setIgnoreCase] = useKept("reconcile case", url, false);
   const [keyInText, setKeyInText] = useKept("reconcile text", url, false);
-  const [{ files, version }, setChoice] = useKept("reconcile files", url, NO_FILES);
-  const setFiles = (next: readonly ChosenFile[]) => setChoice({ files: next, version: ++versions });
+  const { files, version, chosenAs, setFiles, setLayouts } = useFiles(namespace);
   // An option that is still set from an earlier visit must not be hidden.
   const [hasOptions] = useState(ignoreCase || keyInText || Boolean(chosen.part || chosen["result-column"]));
   const [runs, setRuns] = useState(0);
@@ -70,7 +78,7 @@ export function ReconcilePage({ params }: { readonly params: Params }): VNode {
       >
         <div class="stack padded">
           <Drop files={files.map(({ file }) => file)} onChange={(next) => setFiles(next.map((file) => ({ file })))} />
-          <Layouts files={files} version={version} keyColumn={keyColumn || undefined} onChange={setFiles} />
+          <Layouts files={files} version={version} keyColumn={keyColumn || undefined} onChange={setLayouts} />
           <div class="fields">
             <Field
               input={{
@@ -112,7 +120,7 @@ export function ReconcilePage({ params }: { readonly params: Params }): VNode {
       {files.length > 0 && (
         <Comparison
           key={`${version} ${operation}`}
-          scope={`${version} ${operation}`}
+          scope={`${chosenAs} ${operation}`}
           records={surveyed?.records ?? []}
           onApplied={() => setRuns(runs + 1)}
           files={files}
