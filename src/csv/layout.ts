@@ -35,8 +35,18 @@ interface Row {
   readonly cells: readonly string[];
 }
 
+/** What is known about the table that is wanted. */
+export interface Wanted {
+  /** Tells a column that its header has. */
+  readonly isColumn?: ((name: string) => boolean) | undefined;
+  /** Tells a cell that only its data has. */
+  readonly isData?: ((cell: string) => boolean) | undefined;
+}
+
 interface Candidate extends Header {
   readonly names: readonly string[];
+  /** It has only names, and the next row has a value. */
+  readonly startsTable: boolean;
   readonly score: number;
 }
 
@@ -44,14 +54,9 @@ interface Candidate extends Header {
  * The header is the row that has a name for most of the columns that the rows below it fill. So neither a title nor a
  * remark beside the table counts for its width.
  * @param head the start of the file
- * @param isWanted tells a column that the header must have. It matters only if the best row lacks that column.
  * @returns undefined if the file or the chosen row is empty
  */
-export function findHeader(
-  head: string,
-  chosen: ChosenLayout,
-  isWanted: (name: string) => boolean,
-): Header | undefined {
+export function findHeader(head: string, chosen: ChosenLayout, { isColumn, isData }: Wanted): Header | undefined {
   const separators = chosen.separator ? [chosen.separator] : (Object.keys(SEPARATORS) as Separator[]);
   const all = separators.map((separator) => candidatesOf(head, separator, chosen.headerRow));
   const bestOf = (lists: readonly (readonly Candidate[])[]) =>
@@ -59,9 +64,28 @@ export function findHeader(
       .flatMap((list) => bestRow(list) ?? [])
       .sort((a, b) => b.score - a.score || b.names.length - a.names.length)
       .at(0);
+  if (isData !== undefined) return bestOf(all.map((list) => aboveData(list, isData))) ?? bestOf(all);
   const best = bestOf(all);
-  if (best?.names.some(isWanted)) return best;
-  return bestOf(all.map((list) => list.filter(({ names }) => names.some(isWanted)))) ?? best;
+  if (isColumn === undefined) return best;
+  const withColumn = all.map((list) => list.filter(({ names }) => names.some(isColumn)));
+  const header = best?.names.some(isColumn) ? best : bestOf(withColumn);
+  if (header === undefined) return best;
+  // Of several tables with the column, the first is taken, because the rows above the header are not compared.
+  const isEarlierTable = ({ headerRow, separator, startsTable, names }: Candidate) =>
+    startsTable &&
+    headerRow < header.headerRow &&
+    separator === header.separator &&
+    names.length >= header.names.length;
+  return withColumn.flat().find(isEarlierTable) ?? header;
+}
+
+/** Rules out the rows from the first with data on. Empty if no row has data, or the first one has. */
+function aboveData(rows: readonly Candidate[], isData: (cell: string) => boolean): Candidate[] {
+  const first = rows.findIndex(({ names }) => names.some(isData));
+  if (first <= 0) return [];
+  // All names of the data's own table count, even if the header of a later table repeats them.
+  const own = rows.slice(0, first).findLast(({ startsTable }) => startsTable);
+  return rows.map((row, at) => ({ ...row, score: at >= first ? -1 : row === own ? row.names.length : row.score }));
 }
 
 function candidatesOf(head: string, separator: Separator, headerRow: number | undefined): Candidate[] {
@@ -71,7 +95,9 @@ function candidatesOf(head: string, separator: Separator, headerRow: number | un
     if (headerRow === undefined ? number > TITLE_ROWS_MAX : number !== headerRow) return [];
     const titles = rows.slice(0, number - 1).map(({ text }) => text);
     const score = scoreOf(cells, filled.slice(at + 1, at + 1 + SAMPLE_ROWS));
-    return { headerRow: number, separator, titles, names: cells.filter(Boolean), score };
+    const hasValue = (row: Row | undefined) => row?.cells.some((cell) => LIKE_VALUE.test(cell)) === true;
+    const startsTable = !hasValue(filled[at]) && hasValue(filled[at + 1]);
+    return { headerRow: number, separator, titles, names: cells.filter(Boolean), startsTable, score };
   });
 }
 

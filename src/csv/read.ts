@@ -31,6 +31,8 @@ const OTHER_FORMATS: readonly (readonly [start: readonly number[], what: string]
 export interface ReadOptions extends ChosenLayout {
   /** A column that the header has. */
   readonly column?: string | undefined;
+  /** Tells a cell that is below the header. It is for a file whose columns are not known yet. */
+  readonly isData?: ((cell: string) => boolean) | undefined;
   /** Called before the first row. */
   readonly onHeader?: ((header: Header) => void) | undefined;
 }
@@ -59,8 +61,9 @@ export async function* readCsv(bytes: AsyncIterable<Uint8Array>, options: ReadOp
   }
 }
 
-function headerOf(head: string, { column, ...chosen }: ReadOptions): Header {
-  const header = findHeader(head, chosen, (name) => column === undefined || foldedName(name) === foldedName(column));
+function headerOf(head: string, { column, isData, ...chosen }: ReadOptions): Header {
+  const isColumn = (name: string) => foldedName(name) === foldedName(column ?? "");
+  const header = findHeader(head, chosen, column === undefined ? { isData } : { isColumn });
   if (header !== undefined) return header;
   if (chosen.headerRow === undefined) throw new CsvError("the file is empty");
   throw new CsvError(`row ${chosen.headerRow} is empty, or not within the first 64 KiB: choose another header row`);

@@ -87,9 +87,15 @@ export class ExportRows {
   read({ number, cells, isTerminated }: CsvRow): ExportRow | undefined {
     const { header, keyIndex } = this;
     if (cells[keyIndex] === header[keyIndex] && header.every((name, index) => cells[index] === name)) return undefined;
+    const keyAt = cells.indexOf(header[keyIndex] ?? "");
+    if (keyAt >= 0 && keyAt !== keyIndex && header[keyIndex] !== "" && !cells.some((cell) => /\d/.test(cell))) {
+      throw new CsvError(`row ${number} is a header with its columns in another order: give each table its own file`);
+    }
     if (cells.slice(header.length).some((cell) => cell.trim() !== "")) {
       const counts = `${cells.length} cells, but the header has ${header.length}`;
-      throw new CsvError(`row ${number} has ${counts}. A separator in a cell needs quotation marks around the cell`);
+      const fix =
+        "A separator in a cell needs quotation marks around the cell, and a remark needs a column in the header";
+      throw new CsvError(`row ${number} has ${counts}. ${fix}`);
     }
     const cellAt = (index: number) => {
       const cell = cells[index] ?? "";

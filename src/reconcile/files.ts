@@ -3,7 +3,7 @@ import { sha256 } from "@noble/hashes/sha2.js";
 import { bytesToHex } from "@noble/hashes/utils.js";
 import stripAnsi from "strip-ansi";
 import type { ChosenLayout, Header, Layout } from "../csv/layout.ts";
-import { CsvError, type CsvRow, readCsv } from "../csv/read.ts";
+import { CsvError, type CsvRow, type ReadOptions, readCsv } from "../csv/read.ts";
 
 const ESC = "\x1b";
 /** The start of anything but a whole color, or what `grep` and `tput` send with one. */
@@ -22,12 +22,12 @@ export interface ReadFile extends Layout {
 
 /**
  * Passes the header to `open`, and each further row to the function that `open` returns.
- * @param column the key column, if it is known
+ * @param wanted the key column if it is known, or else what tells a key
  * @throws {CsvError} which names the file
  */
 export async function readFile(
   file: ExportFile,
-  column: string | undefined,
+  wanted: Pick<ReadOptions, "column" | "isData">,
   open: (names: readonly string[], header: Header) => (row: CsvRow) => void,
 ): Promise<ReadFile> {
   const digest = sha256.create();
@@ -40,7 +40,7 @@ export async function readFile(
   let add: ((row: CsvRow) => void) | undefined;
   let header: Header | undefined;
   try {
-    for await (const rows of readCsv(hashed(), { ...file, column, onHeader: (found) => (header = found) })) {
+    for await (const rows of readCsv(hashed(), { ...file, ...wanted, onHeader: (found) => (header = found) })) {
       for (const row of rows) {
         rejectOtherCodes(row);
         if (add !== undefined) add(row);

@@ -8,7 +8,8 @@ import { detached } from "./files.ts";
 import { FirstVisits } from "./first-visits.ts";
 import { KeyFilter } from "./key-filter.ts";
 import { keysOf, SHORT_NUMBER } from "./record-keys.ts";
-import type { SimilarKeys } from "./similar-keys.ts";
+import { type SimilarKeys, soleItem } from "./similar-keys.ts";
+import { SpreadsheetKeys } from "./spreadsheet-keys.ts";
 
 /** A shorter key occurs inside other words by chance. */
 const DISTINCT_MIN = 6;
@@ -30,6 +31,8 @@ export class Mentions {
   /** By key. */
   readonly #inRows = new Map<string, Doubt>();
   readonly #inSkipped = new Map<string | Subject, Doubt>();
+  readonly #inSkippedNumbers: SpreadsheetKeys;
+  #separator = "";
   /** Set if a key contains the file's separator, and so may be split over several cells. */
   #joiner: string | undefined;
   #above: readonly string[] = [];
@@ -37,11 +40,13 @@ export class Mentions {
   constructor(subjects: readonly Subject[], similar: SimilarKeys<Subject>) {
     this.#similar = similar;
     this.#keys = new Set(subjects.flatMap(({ forms }) => keysOf(forms)));
+    this.#inSkippedNumbers = new SpreadsheetKeys(this.#keys);
     this.#lengths = [...new Set([...this.#keys].map(({ length }) => length))];
     for (const key of this.#keys) if (!SHORT_NUMBER.test(key)) this.#filter.add(key, key.length);
   }
 
   startFile({ file, skipped, separator }: FileStart): void {
+    this.#separator = separator;
     this.#joiner = [...this.#keys].some((key) => key.includes(separator)) ? separator : undefined;
     for (const [at, line] of skipped.entries()) {
       const role =
@@ -53,7 +58,22 @@ export class Mentions {
       this.#similar.findInside(text, (subjects, how) => {
         if (how === "same" || how === "longer") for (const subject of this.#visits.of(subjects, this)) keep(subject);
       });
+      for (const cell of text.split(separator)) this.#findChanged(cell.replaceAll('"', "").trim(), keep);
     }
+  }
+
+  /** Any skipped cell may have been a key cell, which was cut or lost its zeros. */
+  #findChanged(cell: string, keep: (found: string | Subject) => void): void {
+    if (!/\d/.test(cell)) return;
+    for (const key of this.#inSkippedNumbers.keysLike(cell)) keep(key);
+    const parts: (readonly Subject[])[] = [];
+    this.#similar.find(cell, (subjects, how) => {
+      if (how === "part") parts.push(subjects);
+      else for (const subject of this.#visits.of(subjects, this)) keep(subject);
+    });
+    // A part that several keys share, such as a year, is about none of them in particular.
+    const subject = soleItem(parts);
+    if (subject !== undefined) keep(subject);
   }
 
   /** @param place such as `row 7` */
@@ -62,6 +82,7 @@ export class Mentions {
     for (let at = 0; at < texts.length; at++) {
       if (texts[at] === this.#above[at]) continue;
       const text = stripAnsi(texts[at] ?? "");
+      this.#findInSwallowedRows(text, place);
       this.#filter.read(text);
       if (!this.#filter.mayContainKey()) continue;
       this.#find(text, (key) => {
@@ -70,6 +91,14 @@ export class Mentions {
       });
     }
     this.#above = texts;
+  }
+
+  /** After a stray quotation mark, a cell has the following rows, and one of them may be a success. */
+  #findInSwallowedRows(cell: string, place: string): void {
+    const lineEnd = cell.indexOf("\n");
+    if (lineEnd < 0 || !cell.includes(this.#separator, lineEnd)) return;
+    const note = `${place} has this key in a cell with several lines, which may be rows. Check its quotation marks`;
+    this.#find(cell.slice(lineEnd), (key) => this.#inSkipped.has(key) || this.#inSkipped.set(detached(key), { note }));
   }
 
   /** After the last file: why the record must not be released, if so. */

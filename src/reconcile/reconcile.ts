@@ -14,7 +14,7 @@ import { Mentions } from "./mentions.ts";
 import { OtherColumns } from "./other-columns.ts";
 import { OuterKeys } from "./outer-keys.ts";
 import { MARGIN_MS_DEFAULT } from "./period.ts";
-import { formsOf, KeyIndex, type KeyOptions } from "./record-keys.ts";
+import { formsOf, KeyIndex, type KeyOptions, SHORT_NUMBER } from "./record-keys.ts";
 import { type RepeatedKey, RepeatedKeys } from "./repeated-keys.ts";
 import { isErrorValue, isScientific } from "./spreadsheet.ts";
 import { isPlainSuccess, isTypeColumn, type Role, roleOf, roleOfValues } from "./status-columns.ts";
@@ -108,7 +108,9 @@ export async function keyColumnsOf(
 ): Promise<{ readonly column: string; readonly matches: number }[]> {
   const index = new KeyIndex(records, ({ address }) => formsOf(address, options.part).exact, options);
   let columns: { column: string; matches: number }[] = [];
-  await readFile(file, options.keyColumn, (header) => {
+  // A title may have a short number, such as a count.
+  const isData = (cell: string) => !SHORT_NUMBER.test(cell) && index.match(cell).items.length > 0;
+  await readFile(file, { column: options.keyColumn, isData }, (header) => {
     columns = header.map((name) => ({ column: name.trim(), matches: 0 }));
     return ({ cells }) => {
       for (const [at, column] of columns.entries()) if (index.match(cells[at] ?? "").items.length) column.matches++;
@@ -173,7 +175,7 @@ class Comparison {
     const { name } = file;
     let count = 0;
     this.#repeated.startFile(name);
-    const read = await readFile(file, this.#options.keyColumn, (header, layout) => {
+    const read = await readFile(file, { column: this.#options.keyColumn }, (header, layout) => {
       const rows = new ExportRows(header, this.#options, this.#named);
       const countValues = this.#values.counterFor(header);
       this.#otherColumns.startFile(rows, this.#named);

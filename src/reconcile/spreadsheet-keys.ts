@@ -37,10 +37,15 @@ export class SpreadsheetKeys {
     const style = this.#hasDateKeys ? dateStyleOf(text) : undefined;
     if (style !== undefined && !this.#cellByDateStyle.has(style)) this.#cellByDateStyle.set(style, { text, row });
     if (this.#keysByDigits.size === 0) return;
-    for (const key of this.#keysByDigits.get(withoutNumberFormat(text)) ?? []) {
+    for (const key of this.keysLike(text)) {
       if (key === text) this.#keysInFile.add(key);
       else if (!this.#cellByKey.has(key)) this.#cellByKey.set(key, { text: detached(text), row });
     }
+  }
+
+  /** The keys that a spreadsheet may have saved as this text. */
+  keysLike(text: string): readonly string[] {
+    return this.#keysByDigits.get(withoutNumberFormat(text)) ?? [];
   }
 
   /** After the last row: returns a function that says why the file proves nothing about a key, if so. */

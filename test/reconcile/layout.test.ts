@@ -67,6 +67,51 @@ describe("the header", () => {
     expect(result.undecided[0]?.note).toMatch(/^row 2 of part-1.csv has this key, but is above the header in row 3/);
   });
 
+  it.each([
+    ["0000815", "815"],
+    ["ORDER-1013", "order 1013"],
+    ["shop-order-1013", "1013"],
+    ["3f2b8c1e-9a4d-4e6f-b7c2-1d5e8f9a0b3c", "3f2b8c1e-9a4d-4e6f-b7c2-1d5e8f9a0b3"],
+  ])("leaves %s undecided if a skipped line has %s", async (key, cell) => {
+    const file = `Jahr,2027\n"${cell}",paid\nkey,status,note\nb,paid,x\n`;
+    const keys = await compare([key, "b", "2027-a", "2027-b"], file, { ...PAID, retryMissing: DAY });
+    expect(keys).toMatchObject({ found: ["b"], undecided: [key], missing: ["2027-a", "2027-b"] });
+  });
+
+  const PAYMENTS = "order-1013,1.00,paid\norder-1014,7.00,paid\n";
+  it.each([
+    ["a longer table follows", `key,Amount,status\n${PAYMENTS}\nkey,Reason,status\n${"d-1,fraud,lost\n".repeat(5)}`],
+    ["wider totals follow", `key,Amount,status,,\n${PAYMENTS}\nCurrency,Count,Gross,Fees,Net\nEUR,2,8.00,0.10,7.90\n`],
+    ["only the last row is full", `key,Amount,status,A,B,C,D,E\n${PAYMENTS}o-9,1.00,paid,lost,fraud,won,called,Eva\n`],
+    ["its names have numbers", `key,Field 32,status\n${PAYMENTS}`],
+  ])("is the first row for the console and the CLI if %s", async (_how, content) => {
+    const offered = await keyColumnsOf(
+      KEYS.map((key) => unknown(key)),
+      fileOf(content),
+      {},
+    );
+    expect(offered).toContainEqual({ column: "key", matches: 2 });
+    expect(await compare(KEYS, content, PAID)).toMatchObject({ found: KEYS, result: { files: [{ headerRow: 1 }] } });
+  });
+
+  it("is not the title of the first of two tables", async () => {
+    const file = `Payments,,,\nkey,Amount,status,\n${PAYMENTS}Disputes,,,\nkey,Amount,status,Reason\nd-1,1.00,lost,x\n`;
+    expect(await keyColumnsOf([unknown("order-1013")], fileOf(file), {})).toContainEqual({ column: "key", matches: 1 });
+  });
+
+  it("may not be repeated with its columns in another order", async () => {
+    const file = "key,Total,status\n9001,1.00,paid\nTotal,key,status\n1.00,4711,paid\n";
+    await expect(compare(["9001", "4711"], file, PAID)).rejects.toThrow(
+      "row 3 is a header with its columns in another",
+    );
+  });
+
+  it("does not release a record whose success a stray quotation mark has put into its failed row", async () => {
+    const file = 'key,status,item\no-1,failed,"Monitor\no-1,paid,Monitor 27"\no-2,failed,"For o-2,\na gift"\n';
+    const options = { ...PAID, failedWhere: [["status", "failed"]] } as const;
+    expect(await compare(["o-1", "o-2"], file, options)).toMatchObject({ failed: ["o-2"], undecided: ["o-1"] });
+  });
+
   it("does not release a record with a failed row if a skipped line has its key", async () => {
     const file = "key,status\na,paid\nkey,status,note\na,failed,\n";
     const options = { ...PAID, failedWhere: [["status", "failed"]] } as const;
