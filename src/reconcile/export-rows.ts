@@ -88,7 +88,8 @@ export class ExportRows {
     const { header, keyIndex } = this;
     if (cells[keyIndex] === header[keyIndex] && header.every((name, index) => cells[index] === name)) return undefined;
     const keyAt = cells.indexOf(header[keyIndex] ?? "");
-    if (keyAt >= 0 && keyAt !== keyIndex && header[keyIndex] !== "" && !cells.some((cell) => /\d/.test(cell))) {
+    const isName = (cell: string) => !/\d/.test(cell) || header.includes(cell);
+    if (keyAt >= 0 && keyAt !== keyIndex && header[keyIndex] !== "" && cells.every(isName)) {
       throw new CsvError(`row ${number} is a header with its columns in another order: give each table its own file`);
     }
     if (cells.slice(header.length).some((cell) => cell.trim() !== "")) {

@@ -94,6 +94,11 @@ describe("the header", () => {
     expect(await compare(KEYS, content, PAID)).toMatchObject({ found: KEYS, result: { files: [{ headerRow: 1 }] } });
   });
 
+  it("may not be repeated in another order if a column's name has a number", async () => {
+    const file = `key,Total 2027,status\n${"9001,1.00,paid\n".repeat(30)}Total 2027,key,status\n1.00,4711,paid\n`;
+    await expect(compare(["9001", "4711"], file, PAID)).rejects.toThrow("row 32 is a header with its columns");
+  });
+
   it("is not the title of the first of two tables", async () => {
     const file = `Payments,,,\nkey,Amount,status,\n${PAYMENTS}Disputes,,,\nkey,Amount,status,Reason\nd-1,1.00,lost,x\n`;
     expect(await keyColumnsOf([unknown("order-1013")], fileOf(file), {})).toContainEqual({ column: "key", matches: 1 });
