@@ -590,6 +590,141 @@ func (MergeRequest_Step) EnumDescriptor() ([]byte, []int) {
 	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{62, 0}
 }
 
+// How the record finished.
+type JournalEntry_Ending int32
+
+const (
+	// Never in a response.
+	JournalEntry_ENDING_UNSPECIFIED JournalEntry_Ending = 0
+	// Its attempt completed it within its lease.
+	JournalEntry_COMPLETED JournalEntry_Ending = 1
+	// Its attempt completed it after the lease had lapsed or the attempt had ended.
+	JournalEntry_LATE JournalEntry_Ending = 2
+	// The store had lost the record, and a Complete created it again.
+	JournalEntry_RESTORED JournalEntry_Ending = 3
+	// A caller looked the effect up: see `CompleteRequest.looked_up`.
+	JournalEntry_LOOKUP JournalEntry_Ending = 4
+	// An operator or the inbox resolved it.
+	JournalEntry_RESOLVED JournalEntry_Ending = 5
+	// An operator replaced its outcome. `state` is the latest one.
+	JournalEntry_AMENDED JournalEntry_Ending = 6
+)
+
+// Enum value maps for JournalEntry_Ending.
+var (
+	JournalEntry_Ending_name = map[int32]string{
+		0: "ENDING_UNSPECIFIED",
+		1: "COMPLETED",
+		2: "LATE",
+		3: "RESTORED",
+		4: "LOOKUP",
+		5: "RESOLVED",
+		6: "AMENDED",
+	}
+	JournalEntry_Ending_value = map[string]int32{
+		"ENDING_UNSPECIFIED": 0,
+		"COMPLETED":          1,
+		"LATE":               2,
+		"RESTORED":           3,
+		"LOOKUP":             4,
+		"RESOLVED":           5,
+		"AMENDED":            6,
+	}
+)
+
+func (x JournalEntry_Ending) Enum() *JournalEntry_Ending {
+	p := new(JournalEntry_Ending)
+	*p = x
+	return p
+}
+
+func (x JournalEntry_Ending) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (JournalEntry_Ending) Descriptor() protoreflect.EnumDescriptor {
+	return file_onceward_v1_admin_proto_enumTypes[9].Descriptor()
+}
+
+func (JournalEntry_Ending) Type() protoreflect.EnumType {
+	return &file_onceward_v1_admin_proto_enumTypes[9]
+}
+
+func (x JournalEntry_Ending) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use JournalEntry_Ending.Descriptor instead.
+func (JournalEntry_Ending) EnumDescriptor() ([]byte, []int) {
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{69, 0}
+}
+
+// Why outcomes may be missing.
+type JournalHole_Reason int32
+
+const (
+	// Never in a response.
+	JournalHole_REASON_UNSPECIFIED JournalHole_Reason = 0
+	// The journal had not been turned on.
+	JournalHole_NOT_STARTED JournalHole_Reason = 1
+	// The journal was turned off.
+	JournalHole_OFF JournalHole_Reason = 2
+	// The rows have expired.
+	JournalHole_EXPIRED JournalHole_Reason = 3
+	// The store may have lost writes, or was restored from a backup.
+	JournalHole_LOST JournalHole_Reason = 4
+	// Records finished without a row: through a sidecar that is too old or could not read the store's setting, or in
+	// another store that was merged into this one.
+	JournalHole_NOT_WRITTEN JournalHole_Reason = 5
+)
+
+// Enum value maps for JournalHole_Reason.
+var (
+	JournalHole_Reason_name = map[int32]string{
+		0: "REASON_UNSPECIFIED",
+		1: "NOT_STARTED",
+		2: "OFF",
+		3: "EXPIRED",
+		4: "LOST",
+		5: "NOT_WRITTEN",
+	}
+	JournalHole_Reason_value = map[string]int32{
+		"REASON_UNSPECIFIED": 0,
+		"NOT_STARTED":        1,
+		"OFF":                2,
+		"EXPIRED":            3,
+		"LOST":               4,
+		"NOT_WRITTEN":        5,
+	}
+)
+
+func (x JournalHole_Reason) Enum() *JournalHole_Reason {
+	p := new(JournalHole_Reason)
+	*p = x
+	return p
+}
+
+func (x JournalHole_Reason) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (JournalHole_Reason) Descriptor() protoreflect.EnumDescriptor {
+	return file_onceward_v1_admin_proto_enumTypes[10].Descriptor()
+}
+
+func (JournalHole_Reason) Type() protoreflect.EnumType {
+	return &file_onceward_v1_admin_proto_enumTypes[10]
+}
+
+func (x JournalHole_Reason) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use JournalHole_Reason.Descriptor instead.
+func (JournalHole_Reason) EnumDescriptor() ([]byte, []int) {
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{70, 0}
+}
+
 // Which unfinished records to list.
 type ListRecordsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -2333,7 +2468,11 @@ type ResolveRequest struct {
 	// Uses the namespace's tombstone retention if that is longer than `tombstone_retention_ms`.
 	TombstoneAtLeast bool `protobuf:"varint,9,opt,name=tombstone_at_least,json=tombstoneAtLeast,proto3" json:"tombstone_at_least,omitempty"`
 	// Confirms a `RETRY` that would otherwise return `TOO_OLD`.
-	AllowOld      bool `protobuf:"varint,10,opt,name=allow_old,json=allowOld,proto3" json:"allow_old,omitempty"`
+	AllowOld bool `protobuf:"varint,10,opt,name=allow_old,json=allowOld,proto3" json:"allow_old,omitempty"`
+	// Corrects a finished record: replaces its state and result in one step, so Begin returns `REPLAY` throughout. The
+	// record keeps its fingerprint and `finished_at`, expires no earlier, and gets a new token. Requires `fencing_token`.
+	// It is INVALID_ARGUMENT with `RETRY` or a stream. A compact tombstone returns `FINISHED`.
+	Amend         bool `protobuf:"varint,11,opt,name=amend,proto3" json:"amend,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2434,6 +2573,13 @@ func (x *ResolveRequest) GetTombstoneAtLeast() bool {
 func (x *ResolveRequest) GetAllowOld() bool {
 	if x != nil {
 		return x.AllowOld
+	}
+	return false
+}
+
+func (x *ResolveRequest) GetAmend() bool {
+	if x != nil {
+		return x.Amend
 	}
 	return false
 }
@@ -6319,6 +6465,354 @@ func (x *OldSidecar) GetLastWriteAt() *timestamppb.Timestamp {
 	return nil
 }
 
+// Which outcomes to list. An outcome must match all filters.
+type ListOutcomesRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The namespace, as in `RecordAddress.namespace`. Empty = `default`.
+	Namespace string `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
+	// `SUCCEEDED` or `FAILED`. Empty = both.
+	States []Record_State `protobuf:"varint,2,rep,packed,name=states,proto3,enum=onceward.v1.Record_State" json:"states,omitempty"`
+	// Only this operation. Not set = all.
+	Operation *string `protobuf:"bytes,3,opt,name=operation,proto3,oneof" json:"operation,omitempty"`
+	// Only keys that contain this text, ignoring case. Empty = all.
+	KeyContains string `protobuf:"bytes,4,opt,name=key_contains,json=keyContains,proto3" json:"key_contains,omitempty"`
+	// Only records that finished at or after this time, in milliseconds since 1970. 0 = no bound.
+	FinishedAfterMs uint64 `protobuf:"varint,5,opt,name=finished_after_ms,json=finishedAfterMs,proto3" json:"finished_after_ms,omitempty"`
+	// Only records that finished before this time, in milliseconds since 1970. 0 = no bound.
+	FinishedBeforeMs uint64 `protobuf:"varint,6,opt,name=finished_before_ms,json=finishedBeforeMs,proto3" json:"finished_before_ms,omitempty"`
+	// Only records whose first attempt began before this time, in milliseconds since 1970. 0 = no bound. With
+	// `finished_after_ms`, it selects the records that were open during a period, however much later they finished.
+	StartedBeforeMs uint64 `protobuf:"varint,9,opt,name=started_before_ms,json=startedBeforeMs,proto3" json:"started_before_ms,omitempty"`
+	// The maximum number of outcomes in a page. 0..1000; 0 = 100. A short or empty page may still be followed by others.
+	PageSize uint32 `protobuf:"varint,7,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
+	// `next_page_token` of the previous page. Empty = the first page.
+	PageToken     string `protobuf:"bytes,8,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListOutcomesRequest) Reset() {
+	*x = ListOutcomesRequest{}
+	mi := &file_onceward_v1_admin_proto_msgTypes[67]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListOutcomesRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListOutcomesRequest) ProtoMessage() {}
+
+func (x *ListOutcomesRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_onceward_v1_admin_proto_msgTypes[67]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListOutcomesRequest.ProtoReflect.Descriptor instead.
+func (*ListOutcomesRequest) Descriptor() ([]byte, []int) {
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{67}
+}
+
+func (x *ListOutcomesRequest) GetNamespace() string {
+	if x != nil {
+		return x.Namespace
+	}
+	return ""
+}
+
+func (x *ListOutcomesRequest) GetStates() []Record_State {
+	if x != nil {
+		return x.States
+	}
+	return nil
+}
+
+func (x *ListOutcomesRequest) GetOperation() string {
+	if x != nil && x.Operation != nil {
+		return *x.Operation
+	}
+	return ""
+}
+
+func (x *ListOutcomesRequest) GetKeyContains() string {
+	if x != nil {
+		return x.KeyContains
+	}
+	return ""
+}
+
+func (x *ListOutcomesRequest) GetFinishedAfterMs() uint64 {
+	if x != nil {
+		return x.FinishedAfterMs
+	}
+	return 0
+}
+
+func (x *ListOutcomesRequest) GetFinishedBeforeMs() uint64 {
+	if x != nil {
+		return x.FinishedBeforeMs
+	}
+	return 0
+}
+
+func (x *ListOutcomesRequest) GetStartedBeforeMs() uint64 {
+	if x != nil {
+		return x.StartedBeforeMs
+	}
+	return 0
+}
+
+func (x *ListOutcomesRequest) GetPageSize() uint32 {
+	if x != nil {
+		return x.PageSize
+	}
+	return 0
+}
+
+func (x *ListOutcomesRequest) GetPageToken() string {
+	if x != nil {
+		return x.PageToken
+	}
+	return ""
+}
+
+// One page of the journal.
+type ListOutcomesResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The outcomes, the newest first.
+	Outcomes []*JournalEntry `protobuf:"bytes,1,rep,name=outcomes,proto3" json:"outcomes,omitempty"`
+	// Requests the next page. Opaque. Empty = this is the last page.
+	NextPageToken string `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
+	// The periods between `finished_after_ms` and `finished_before_ms` in which the journal may lack outcomes. Rows may
+	// expire during a long listing, so use the holes of the last page.
+	Holes         []*JournalHole `protobuf:"bytes,3,rep,name=holes,proto3" json:"holes,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListOutcomesResponse) Reset() {
+	*x = ListOutcomesResponse{}
+	mi := &file_onceward_v1_admin_proto_msgTypes[68]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListOutcomesResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListOutcomesResponse) ProtoMessage() {}
+
+func (x *ListOutcomesResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_onceward_v1_admin_proto_msgTypes[68]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListOutcomesResponse.ProtoReflect.Descriptor instead.
+func (*ListOutcomesResponse) Descriptor() ([]byte, []int) {
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{68}
+}
+
+func (x *ListOutcomesResponse) GetOutcomes() []*JournalEntry {
+	if x != nil {
+		return x.Outcomes
+	}
+	return nil
+}
+
+func (x *ListOutcomesResponse) GetNextPageToken() string {
+	if x != nil {
+		return x.NextPageToken
+	}
+	return ""
+}
+
+func (x *ListOutcomesResponse) GetHoles() []*JournalHole {
+	if x != nil {
+		return x.Holes
+	}
+	return nil
+}
+
+// One time that a record finished.
+type JournalEntry struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The record's address.
+	Address *RecordAddress `protobuf:"bytes,1,opt,name=address,proto3" json:"address,omitempty"`
+	// `SUCCEEDED` or `FAILED`.
+	State Record_State `protobuf:"varint,2,opt,name=state,proto3,enum=onceward.v1.Record_State" json:"state,omitempty"`
+	// How the record finished.
+	Ending JournalEntry_Ending `protobuf:"varint,3,opt,name=ending,proto3,enum=onceward.v1.JournalEntry_Ending" json:"ending,omitempty"`
+	// As in `Record.attempts`.
+	Attempts uint32 `protobuf:"varint,4,opt,name=attempts,proto3" json:"attempts,omitempty"`
+	// As in `Record.maybe_executed`.
+	MaybeExecuted bool `protobuf:"varint,5,opt,name=maybe_executed,json=maybeExecuted,proto3" json:"maybe_executed,omitempty"`
+	// When the first attempt began.
+	CreatedAt *timestamppb.Timestamp `protobuf:"bytes,6,opt,name=created_at,json=createdAt,proto3" json:"created_at,omitempty"`
+	// When the record finished. An amendment does not change it.
+	FinishedAt    *timestamppb.Timestamp `protobuf:"bytes,7,opt,name=finished_at,json=finishedAt,proto3" json:"finished_at,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *JournalEntry) Reset() {
+	*x = JournalEntry{}
+	mi := &file_onceward_v1_admin_proto_msgTypes[69]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *JournalEntry) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*JournalEntry) ProtoMessage() {}
+
+func (x *JournalEntry) ProtoReflect() protoreflect.Message {
+	mi := &file_onceward_v1_admin_proto_msgTypes[69]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use JournalEntry.ProtoReflect.Descriptor instead.
+func (*JournalEntry) Descriptor() ([]byte, []int) {
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{69}
+}
+
+func (x *JournalEntry) GetAddress() *RecordAddress {
+	if x != nil {
+		return x.Address
+	}
+	return nil
+}
+
+func (x *JournalEntry) GetState() Record_State {
+	if x != nil {
+		return x.State
+	}
+	return Record_STATE_UNSPECIFIED
+}
+
+func (x *JournalEntry) GetEnding() JournalEntry_Ending {
+	if x != nil {
+		return x.Ending
+	}
+	return JournalEntry_ENDING_UNSPECIFIED
+}
+
+func (x *JournalEntry) GetAttempts() uint32 {
+	if x != nil {
+		return x.Attempts
+	}
+	return 0
+}
+
+func (x *JournalEntry) GetMaybeExecuted() bool {
+	if x != nil {
+		return x.MaybeExecuted
+	}
+	return false
+}
+
+func (x *JournalEntry) GetCreatedAt() *timestamppb.Timestamp {
+	if x != nil {
+		return x.CreatedAt
+	}
+	return nil
+}
+
+func (x *JournalEntry) GetFinishedAt() *timestamppb.Timestamp {
+	if x != nil {
+		return x.FinishedAt
+	}
+	return nil
+}
+
+// A period in which the journal may lack outcomes.
+type JournalHole struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Why outcomes may be missing.
+	Reason JournalHole_Reason `protobuf:"varint,1,opt,name=reason,proto3,enum=onceward.v1.JournalHole_Reason" json:"reason,omitempty"`
+	// The start. Not set = any earlier time.
+	From *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=from,proto3" json:"from,omitempty"`
+	// The end. Not set = it has not ended.
+	To            *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=to,proto3" json:"to,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *JournalHole) Reset() {
+	*x = JournalHole{}
+	mi := &file_onceward_v1_admin_proto_msgTypes[70]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *JournalHole) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*JournalHole) ProtoMessage() {}
+
+func (x *JournalHole) ProtoReflect() protoreflect.Message {
+	mi := &file_onceward_v1_admin_proto_msgTypes[70]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use JournalHole.ProtoReflect.Descriptor instead.
+func (*JournalHole) Descriptor() ([]byte, []int) {
+	return file_onceward_v1_admin_proto_rawDescGZIP(), []int{70}
+}
+
+func (x *JournalHole) GetReason() JournalHole_Reason {
+	if x != nil {
+		return x.Reason
+	}
+	return JournalHole_REASON_UNSPECIFIED
+}
+
+func (x *JournalHole) GetFrom() *timestamppb.Timestamp {
+	if x != nil {
+		return x.From
+	}
+	return nil
+}
+
+func (x *JournalHole) GetTo() *timestamppb.Timestamp {
+	if x != nil {
+		return x.To
+	}
+	return nil
+}
+
 var File_onceward_v1_admin_proto protoreflect.FileDescriptor
 
 const file_onceward_v1_admin_proto_rawDesc = "" +
@@ -6504,7 +6998,7 @@ const file_onceward_v1_admin_proto_rawDesc = "" +
 	"\x06run_id\x18\x0e \x01(\tR\x05runId\x1a:\n" +
 	"\fDetailsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x8c\x04\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xa2\x04\n" +
 	"\x0eResolveRequest\x124\n" +
 	"\aaddress\x18\x01 \x01(\v2\x1a.onceward.v1.RecordAddressR\aaddress\x12F\n" +
 	"\n" +
@@ -6518,7 +7012,8 @@ const file_onceward_v1_admin_proto_rawDesc = "" +
 	"\x12seen_updated_at_ms\x18\b \x01(\x04R\x0fseenUpdatedAtMs\x12,\n" +
 	"\x12tombstone_at_least\x18\t \x01(\bR\x10tombstoneAtLeast\x12\x1b\n" +
 	"\tallow_old\x18\n" +
-	" \x01(\bR\ballowOld\"N\n" +
+	" \x01(\bR\ballowOld\x12\x14\n" +
+	"\x05amend\x18\v \x01(\bR\x05amend\"N\n" +
 	"\n" +
 	"Resolution\x12\x1a\n" +
 	"\x16RESOLUTION_UNSPECIFIED\x10\x00\x12\r\n" +
@@ -6887,7 +7382,54 @@ const file_onceward_v1_admin_proto_rawDesc = "" +
 	"\n" +
 	"OldSidecar\x12\x14\n" +
 	"\x05shard\x18\x01 \x01(\tR\x05shard\x12>\n" +
-	"\rlast_write_at\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\vlastWriteAt2\x8a\f\n" +
+	"\rlast_write_at\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\vlastWriteAt\"\xfc\x02\n" +
+	"\x13ListOutcomesRequest\x12\x1c\n" +
+	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x121\n" +
+	"\x06states\x18\x02 \x03(\x0e2\x19.onceward.v1.Record.StateR\x06states\x12!\n" +
+	"\toperation\x18\x03 \x01(\tH\x00R\toperation\x88\x01\x01\x12!\n" +
+	"\fkey_contains\x18\x04 \x01(\tR\vkeyContains\x12*\n" +
+	"\x11finished_after_ms\x18\x05 \x01(\x04R\x0ffinishedAfterMs\x12,\n" +
+	"\x12finished_before_ms\x18\x06 \x01(\x04R\x10finishedBeforeMs\x12*\n" +
+	"\x11started_before_ms\x18\t \x01(\x04R\x0fstartedBeforeMs\x12\x1b\n" +
+	"\tpage_size\x18\a \x01(\rR\bpageSize\x12\x1d\n" +
+	"\n" +
+	"page_token\x18\b \x01(\tR\tpageTokenB\f\n" +
+	"\n" +
+	"_operation\"\xa5\x01\n" +
+	"\x14ListOutcomesResponse\x125\n" +
+	"\boutcomes\x18\x01 \x03(\v2\x19.onceward.v1.JournalEntryR\boutcomes\x12&\n" +
+	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\x12.\n" +
+	"\x05holes\x18\x03 \x03(\v2\x18.onceward.v1.JournalHoleR\x05holes\"\xda\x03\n" +
+	"\fJournalEntry\x124\n" +
+	"\aaddress\x18\x01 \x01(\v2\x1a.onceward.v1.RecordAddressR\aaddress\x12/\n" +
+	"\x05state\x18\x02 \x01(\x0e2\x19.onceward.v1.Record.StateR\x05state\x128\n" +
+	"\x06ending\x18\x03 \x01(\x0e2 .onceward.v1.JournalEntry.EndingR\x06ending\x12\x1a\n" +
+	"\battempts\x18\x04 \x01(\rR\battempts\x12%\n" +
+	"\x0emaybe_executed\x18\x05 \x01(\bR\rmaybeExecuted\x129\n" +
+	"\n" +
+	"created_at\x18\x06 \x01(\v2\x1a.google.protobuf.TimestampR\tcreatedAt\x12;\n" +
+	"\vfinished_at\x18\a \x01(\v2\x1a.google.protobuf.TimestampR\n" +
+	"finishedAt\"n\n" +
+	"\x06Ending\x12\x16\n" +
+	"\x12ENDING_UNSPECIFIED\x10\x00\x12\r\n" +
+	"\tCOMPLETED\x10\x01\x12\b\n" +
+	"\x04LATE\x10\x02\x12\f\n" +
+	"\bRESTORED\x10\x03\x12\n" +
+	"\n" +
+	"\x06LOOKUP\x10\x04\x12\f\n" +
+	"\bRESOLVED\x10\x05\x12\v\n" +
+	"\aAMENDED\x10\x06\"\x86\x02\n" +
+	"\vJournalHole\x127\n" +
+	"\x06reason\x18\x01 \x01(\x0e2\x1f.onceward.v1.JournalHole.ReasonR\x06reason\x12.\n" +
+	"\x04from\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x04from\x12*\n" +
+	"\x02to\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\x02to\"b\n" +
+	"\x06Reason\x12\x16\n" +
+	"\x12REASON_UNSPECIFIED\x10\x00\x12\x0f\n" +
+	"\vNOT_STARTED\x10\x01\x12\a\n" +
+	"\x03OFF\x10\x02\x12\v\n" +
+	"\aEXPIRED\x10\x03\x12\b\n" +
+	"\x04LOST\x10\x04\x12\x0f\n" +
+	"\vNOT_WRITTEN\x10\x052\xdf\f\n" +
 	"\fAdminService\x12P\n" +
 	"\vListRecords\x12\x1f.onceward.v1.ListRecordsRequest\x1a .onceward.v1.ListRecordsResponse\x12S\n" +
 	"\fGroupRecords\x12 .onceward.v1.GroupRecordsRequest\x1a!.onceward.v1.GroupRecordsResponse\x12P\n" +
@@ -6895,7 +7437,8 @@ const file_onceward_v1_admin_proto_rawDesc = "" +
 	"\n" +
 	"ReadResult\x12\x1e.onceward.v1.ReadResultRequest\x1a\x1f.onceward.v1.ReadResultResponse\x12Y\n" +
 	"\x0eListNamespaces\x12\".onceward.v1.ListNamespacesRequest\x1a#.onceward.v1.ListNamespacesResponse\x12J\n" +
-	"\tListAudit\x12\x1d.onceward.v1.ListAuditRequest\x1a\x1e.onceward.v1.ListAuditResponse\x12D\n" +
+	"\tListAudit\x12\x1d.onceward.v1.ListAuditRequest\x1a\x1e.onceward.v1.ListAuditResponse\x12S\n" +
+	"\fListOutcomes\x12 .onceward.v1.ListOutcomesRequest\x1a!.onceward.v1.ListOutcomesResponse\x12D\n" +
 	"\aResolve\x12\x1b.onceward.v1.ResolveRequest\x1a\x1c.onceward.v1.ResolveResponse\x12A\n" +
 	"\x06Forget\x12\x1a.onceward.v1.ForgetRequest\x1a\x1b.onceward.v1.ForgetResponse\x12>\n" +
 	"\x05Erase\x12\x19.onceward.v1.EraseRequest\x1a\x1a.onceward.v1.EraseResponse\x12G\n" +
@@ -6926,8 +7469,8 @@ func file_onceward_v1_admin_proto_rawDescGZIP() []byte {
 	return file_onceward_v1_admin_proto_rawDescData
 }
 
-var file_onceward_v1_admin_proto_enumTypes = make([]protoimpl.EnumInfo, 9)
-var file_onceward_v1_admin_proto_msgTypes = make([]protoimpl.MessageInfo, 70)
+var file_onceward_v1_admin_proto_enumTypes = make([]protoimpl.EnumInfo, 11)
+var file_onceward_v1_admin_proto_msgTypes = make([]protoimpl.MessageInfo, 74)
 var file_onceward_v1_admin_proto_goTypes = []any{
 	(EraseResponse_Outcome)(0),     // 0: onceward.v1.EraseResponse.Outcome
 	(ListAuditRequest_Runs)(0),     // 1: onceward.v1.ListAuditRequest.Runs
@@ -6938,207 +7481,226 @@ var file_onceward_v1_admin_proto_goTypes = []any{
 	(Shard_State)(0),               // 6: onceward.v1.Shard.State
 	(UpgradeResponse_Outcome)(0),   // 7: onceward.v1.UpgradeResponse.Outcome
 	(MergeRequest_Step)(0),         // 8: onceward.v1.MergeRequest.Step
-	(*ListRecordsRequest)(nil),     // 9: onceward.v1.ListRecordsRequest
-	(*ListRecordsResponse)(nil),    // 10: onceward.v1.ListRecordsResponse
-	(*GroupRecordsRequest)(nil),    // 11: onceward.v1.GroupRecordsRequest
-	(*GroupRecordsResponse)(nil),   // 12: onceward.v1.GroupRecordsResponse
-	(*RecordGroup)(nil),            // 13: onceward.v1.RecordGroup
-	(*FindRecordsRequest)(nil),     // 14: onceward.v1.FindRecordsRequest
-	(*FindRecordsResponse)(nil),    // 15: onceward.v1.FindRecordsResponse
-	(*FoundEvent)(nil),             // 16: onceward.v1.FoundEvent
-	(*EraseRequest)(nil),           // 17: onceward.v1.EraseRequest
-	(*EraseResponse)(nil),          // 18: onceward.v1.EraseResponse
-	(*ReadResultRequest)(nil),      // 19: onceward.v1.ReadResultRequest
-	(*ReadResultResponse)(nil),     // 20: onceward.v1.ReadResultResponse
-	(*ListNamespacesRequest)(nil),  // 21: onceward.v1.ListNamespacesRequest
-	(*ListNamespacesResponse)(nil), // 22: onceward.v1.ListNamespacesResponse
-	(*NamespaceSummary)(nil),       // 23: onceward.v1.NamespaceSummary
-	(*ListAuditRequest)(nil),       // 24: onceward.v1.ListAuditRequest
-	(*ListAuditResponse)(nil),      // 25: onceward.v1.ListAuditResponse
-	(*AuditEntry)(nil),             // 26: onceward.v1.AuditEntry
-	(*ResolveRequest)(nil),         // 27: onceward.v1.ResolveRequest
-	(*ResolveResponse)(nil),        // 28: onceward.v1.ResolveResponse
-	(*ForgetRequest)(nil),          // 29: onceward.v1.ForgetRequest
-	(*ForgetResponse)(nil),         // 30: onceward.v1.ForgetResponse
-	(*StartRunRequest)(nil),        // 31: onceward.v1.StartRunRequest
-	(*StartRunResponse)(nil),       // 32: onceward.v1.StartRunResponse
-	(*ApplyRunRequest)(nil),        // 33: onceward.v1.ApplyRunRequest
-	(*RunChange)(nil),              // 34: onceward.v1.RunChange
-	(*ApplyRunResponse)(nil),       // 35: onceward.v1.ApplyRunResponse
-	(*RunChangeResult)(nil),        // 36: onceward.v1.RunChangeResult
-	(*EndRunRequest)(nil),          // 37: onceward.v1.EndRunRequest
-	(*EndRunResponse)(nil),         // 38: onceward.v1.EndRunResponse
-	(*GetServerInfoRequest)(nil),   // 39: onceward.v1.GetServerInfoRequest
-	(*GetServerInfoResponse)(nil),  // 40: onceward.v1.GetServerInfoResponse
-	(*SidecarInfo)(nil),            // 41: onceward.v1.SidecarInfo
-	(*CallerInfo)(nil),             // 42: onceward.v1.CallerInfo
-	(*LeaseInfo)(nil),              // 43: onceward.v1.LeaseInfo
-	(*LeaseNode)(nil),              // 44: onceward.v1.LeaseNode
-	(*Topology)(nil),               // 45: onceward.v1.Topology
-	(*Shard)(nil),                  // 46: onceward.v1.Shard
-	(*Limits)(nil),                 // 47: onceward.v1.Limits
-	(*Defaults)(nil),               // 48: onceward.v1.Defaults
-	(*Warning)(nil),                // 49: onceward.v1.Warning
-	(*GapWindow)(nil),              // 50: onceward.v1.GapWindow
-	(*GetActivityRequest)(nil),     // 51: onceward.v1.GetActivityRequest
-	(*GetActivityResponse)(nil),    // 52: onceward.v1.GetActivityResponse
-	(*ActivitySample)(nil),         // 53: onceward.v1.ActivitySample
-	(*GetStatsRequest)(nil),        // 54: onceward.v1.GetStatsRequest
-	(*GetStatsResponse)(nil),       // 55: onceward.v1.GetStatsResponse
-	(*GetRetryStatsRequest)(nil),   // 56: onceward.v1.GetRetryStatsRequest
-	(*GetRetryStatsResponse)(nil),  // 57: onceward.v1.GetRetryStatsResponse
-	(*OperationRetries)(nil),       // 58: onceward.v1.OperationRetries
-	(*RetryAnomaly)(nil),           // 59: onceward.v1.RetryAnomaly
-	(*RetriedOperation)(nil),       // 60: onceward.v1.RetriedOperation
-	(*RetriedRecord)(nil),          // 61: onceward.v1.RetriedRecord
-	(*NamespaceStats)(nil),         // 62: onceward.v1.NamespaceStats
-	(*OutcomeCount)(nil),           // 63: onceward.v1.OutcomeCount
-	(*UnfinishedCount)(nil),        // 64: onceward.v1.UnfinishedCount
-	(*UpgradeRequest)(nil),         // 65: onceward.v1.UpgradeRequest
-	(*UpgradeResponse)(nil),        // 66: onceward.v1.UpgradeResponse
-	(*AcceptLossRequest)(nil),      // 67: onceward.v1.AcceptLossRequest
-	(*AcceptLossResponse)(nil),     // 68: onceward.v1.AcceptLossResponse
-	(*ReadBackupRequest)(nil),      // 69: onceward.v1.ReadBackupRequest
-	(*ReadBackupResponse)(nil),     // 70: onceward.v1.ReadBackupResponse
-	(*MergeRequest)(nil),           // 71: onceward.v1.MergeRequest
-	(*MergeResponse)(nil),          // 72: onceward.v1.MergeResponse
-	(*StoredValue)(nil),            // 73: onceward.v1.StoredValue
-	(*WaitingShard)(nil),           // 74: onceward.v1.WaitingShard
-	(*OldSidecar)(nil),             // 75: onceward.v1.OldSidecar
-	nil,                            // 76: onceward.v1.FindRecordsRequest.ScopePartsEntry
-	nil,                            // 77: onceward.v1.AuditEntry.DetailsEntry
-	nil,                            // 78: onceward.v1.StartRunRequest.DetailsEntry
-	(Record_State)(0),              // 79: onceward.v1.Record.State
-	(*Record)(nil),                 // 80: onceward.v1.Record
-	(*timestamppb.Timestamp)(nil),  // 81: google.protobuf.Timestamp
-	(*RecordAddress)(nil),          // 82: onceward.v1.RecordAddress
-	(*Result)(nil),                 // 83: onceward.v1.Result
-	(*status.Status)(nil),          // 84: google.rpc.Status
+	(JournalEntry_Ending)(0),       // 9: onceward.v1.JournalEntry.Ending
+	(JournalHole_Reason)(0),        // 10: onceward.v1.JournalHole.Reason
+	(*ListRecordsRequest)(nil),     // 11: onceward.v1.ListRecordsRequest
+	(*ListRecordsResponse)(nil),    // 12: onceward.v1.ListRecordsResponse
+	(*GroupRecordsRequest)(nil),    // 13: onceward.v1.GroupRecordsRequest
+	(*GroupRecordsResponse)(nil),   // 14: onceward.v1.GroupRecordsResponse
+	(*RecordGroup)(nil),            // 15: onceward.v1.RecordGroup
+	(*FindRecordsRequest)(nil),     // 16: onceward.v1.FindRecordsRequest
+	(*FindRecordsResponse)(nil),    // 17: onceward.v1.FindRecordsResponse
+	(*FoundEvent)(nil),             // 18: onceward.v1.FoundEvent
+	(*EraseRequest)(nil),           // 19: onceward.v1.EraseRequest
+	(*EraseResponse)(nil),          // 20: onceward.v1.EraseResponse
+	(*ReadResultRequest)(nil),      // 21: onceward.v1.ReadResultRequest
+	(*ReadResultResponse)(nil),     // 22: onceward.v1.ReadResultResponse
+	(*ListNamespacesRequest)(nil),  // 23: onceward.v1.ListNamespacesRequest
+	(*ListNamespacesResponse)(nil), // 24: onceward.v1.ListNamespacesResponse
+	(*NamespaceSummary)(nil),       // 25: onceward.v1.NamespaceSummary
+	(*ListAuditRequest)(nil),       // 26: onceward.v1.ListAuditRequest
+	(*ListAuditResponse)(nil),      // 27: onceward.v1.ListAuditResponse
+	(*AuditEntry)(nil),             // 28: onceward.v1.AuditEntry
+	(*ResolveRequest)(nil),         // 29: onceward.v1.ResolveRequest
+	(*ResolveResponse)(nil),        // 30: onceward.v1.ResolveResponse
+	(*ForgetRequest)(nil),          // 31: onceward.v1.ForgetRequest
+	(*ForgetResponse)(nil),         // 32: onceward.v1.ForgetResponse
+	(*StartRunRequest)(nil),        // 33: onceward.v1.StartRunRequest
+	(*StartRunResponse)(nil),       // 34: onceward.v1.StartRunResponse
+	(*ApplyRunRequest)(nil),        // 35: onceward.v1.ApplyRunRequest
+	(*RunChange)(nil),              // 36: onceward.v1.RunChange
+	(*ApplyRunResponse)(nil),       // 37: onceward.v1.ApplyRunResponse
+	(*RunChangeResult)(nil),        // 38: onceward.v1.RunChangeResult
+	(*EndRunRequest)(nil),          // 39: onceward.v1.EndRunRequest
+	(*EndRunResponse)(nil),         // 40: onceward.v1.EndRunResponse
+	(*GetServerInfoRequest)(nil),   // 41: onceward.v1.GetServerInfoRequest
+	(*GetServerInfoResponse)(nil),  // 42: onceward.v1.GetServerInfoResponse
+	(*SidecarInfo)(nil),            // 43: onceward.v1.SidecarInfo
+	(*CallerInfo)(nil),             // 44: onceward.v1.CallerInfo
+	(*LeaseInfo)(nil),              // 45: onceward.v1.LeaseInfo
+	(*LeaseNode)(nil),              // 46: onceward.v1.LeaseNode
+	(*Topology)(nil),               // 47: onceward.v1.Topology
+	(*Shard)(nil),                  // 48: onceward.v1.Shard
+	(*Limits)(nil),                 // 49: onceward.v1.Limits
+	(*Defaults)(nil),               // 50: onceward.v1.Defaults
+	(*Warning)(nil),                // 51: onceward.v1.Warning
+	(*GapWindow)(nil),              // 52: onceward.v1.GapWindow
+	(*GetActivityRequest)(nil),     // 53: onceward.v1.GetActivityRequest
+	(*GetActivityResponse)(nil),    // 54: onceward.v1.GetActivityResponse
+	(*ActivitySample)(nil),         // 55: onceward.v1.ActivitySample
+	(*GetStatsRequest)(nil),        // 56: onceward.v1.GetStatsRequest
+	(*GetStatsResponse)(nil),       // 57: onceward.v1.GetStatsResponse
+	(*GetRetryStatsRequest)(nil),   // 58: onceward.v1.GetRetryStatsRequest
+	(*GetRetryStatsResponse)(nil),  // 59: onceward.v1.GetRetryStatsResponse
+	(*OperationRetries)(nil),       // 60: onceward.v1.OperationRetries
+	(*RetryAnomaly)(nil),           // 61: onceward.v1.RetryAnomaly
+	(*RetriedOperation)(nil),       // 62: onceward.v1.RetriedOperation
+	(*RetriedRecord)(nil),          // 63: onceward.v1.RetriedRecord
+	(*NamespaceStats)(nil),         // 64: onceward.v1.NamespaceStats
+	(*OutcomeCount)(nil),           // 65: onceward.v1.OutcomeCount
+	(*UnfinishedCount)(nil),        // 66: onceward.v1.UnfinishedCount
+	(*UpgradeRequest)(nil),         // 67: onceward.v1.UpgradeRequest
+	(*UpgradeResponse)(nil),        // 68: onceward.v1.UpgradeResponse
+	(*AcceptLossRequest)(nil),      // 69: onceward.v1.AcceptLossRequest
+	(*AcceptLossResponse)(nil),     // 70: onceward.v1.AcceptLossResponse
+	(*ReadBackupRequest)(nil),      // 71: onceward.v1.ReadBackupRequest
+	(*ReadBackupResponse)(nil),     // 72: onceward.v1.ReadBackupResponse
+	(*MergeRequest)(nil),           // 73: onceward.v1.MergeRequest
+	(*MergeResponse)(nil),          // 74: onceward.v1.MergeResponse
+	(*StoredValue)(nil),            // 75: onceward.v1.StoredValue
+	(*WaitingShard)(nil),           // 76: onceward.v1.WaitingShard
+	(*OldSidecar)(nil),             // 77: onceward.v1.OldSidecar
+	(*ListOutcomesRequest)(nil),    // 78: onceward.v1.ListOutcomesRequest
+	(*ListOutcomesResponse)(nil),   // 79: onceward.v1.ListOutcomesResponse
+	(*JournalEntry)(nil),           // 80: onceward.v1.JournalEntry
+	(*JournalHole)(nil),            // 81: onceward.v1.JournalHole
+	nil,                            // 82: onceward.v1.FindRecordsRequest.ScopePartsEntry
+	nil,                            // 83: onceward.v1.AuditEntry.DetailsEntry
+	nil,                            // 84: onceward.v1.StartRunRequest.DetailsEntry
+	(Record_State)(0),              // 85: onceward.v1.Record.State
+	(*Record)(nil),                 // 86: onceward.v1.Record
+	(*timestamppb.Timestamp)(nil),  // 87: google.protobuf.Timestamp
+	(*RecordAddress)(nil),          // 88: onceward.v1.RecordAddress
+	(*Result)(nil),                 // 89: onceward.v1.Result
+	(*status.Status)(nil),          // 90: google.rpc.Status
 }
 var file_onceward_v1_admin_proto_depIdxs = []int32{
-	79, // 0: onceward.v1.ListRecordsRequest.states:type_name -> onceward.v1.Record.State
-	80, // 1: onceward.v1.ListRecordsResponse.records:type_name -> onceward.v1.Record
-	79, // 2: onceward.v1.GroupRecordsRequest.states:type_name -> onceward.v1.Record.State
-	13, // 3: onceward.v1.GroupRecordsResponse.groups:type_name -> onceward.v1.RecordGroup
-	64, // 4: onceward.v1.RecordGroup.states:type_name -> onceward.v1.UnfinishedCount
-	81, // 5: onceward.v1.RecordGroup.first_at:type_name -> google.protobuf.Timestamp
-	81, // 6: onceward.v1.RecordGroup.last_at:type_name -> google.protobuf.Timestamp
-	82, // 7: onceward.v1.RecordGroup.examples:type_name -> onceward.v1.RecordAddress
-	76, // 8: onceward.v1.FindRecordsRequest.scope_parts:type_name -> onceward.v1.FindRecordsRequest.ScopePartsEntry
-	80, // 9: onceward.v1.FindRecordsResponse.records:type_name -> onceward.v1.Record
-	16, // 10: onceward.v1.FindRecordsResponse.events:type_name -> onceward.v1.FoundEvent
-	81, // 11: onceward.v1.FoundEvent.accepted_at:type_name -> google.protobuf.Timestamp
-	82, // 12: onceward.v1.EraseRequest.address:type_name -> onceward.v1.RecordAddress
-	0,  // 13: onceward.v1.EraseResponse.outcome:type_name -> onceward.v1.EraseResponse.Outcome
-	82, // 14: onceward.v1.EraseResponse.records:type_name -> onceward.v1.RecordAddress
-	80, // 15: onceward.v1.EraseResponse.unfinished:type_name -> onceward.v1.Record
-	82, // 16: onceward.v1.ReadResultRequest.address:type_name -> onceward.v1.RecordAddress
-	80, // 17: onceward.v1.ReadResultResponse.record:type_name -> onceward.v1.Record
-	23, // 18: onceward.v1.ListNamespacesResponse.namespaces:type_name -> onceward.v1.NamespaceSummary
-	64, // 19: onceward.v1.NamespaceSummary.unfinished:type_name -> onceward.v1.UnfinishedCount
-	81, // 20: onceward.v1.NamespaceSummary.counted_at:type_name -> google.protobuf.Timestamp
-	1,  // 21: onceward.v1.ListAuditRequest.runs:type_name -> onceward.v1.ListAuditRequest.Runs
-	26, // 22: onceward.v1.ListAuditResponse.entries:type_name -> onceward.v1.AuditEntry
-	81, // 23: onceward.v1.AuditEntry.at:type_name -> google.protobuf.Timestamp
-	77, // 24: onceward.v1.AuditEntry.details:type_name -> onceward.v1.AuditEntry.DetailsEntry
-	82, // 25: onceward.v1.ResolveRequest.address:type_name -> onceward.v1.RecordAddress
-	2,  // 26: onceward.v1.ResolveRequest.resolution:type_name -> onceward.v1.ResolveRequest.Resolution
-	83, // 27: onceward.v1.ResolveRequest.result:type_name -> onceward.v1.Result
-	3,  // 28: onceward.v1.ResolveResponse.outcome:type_name -> onceward.v1.ResolveResponse.Outcome
-	82, // 29: onceward.v1.ForgetRequest.address:type_name -> onceward.v1.RecordAddress
-	4,  // 30: onceward.v1.ForgetResponse.outcome:type_name -> onceward.v1.ForgetResponse.Outcome
-	80, // 31: onceward.v1.ForgetResponse.record:type_name -> onceward.v1.Record
-	78, // 32: onceward.v1.StartRunRequest.details:type_name -> onceward.v1.StartRunRequest.DetailsEntry
-	34, // 33: onceward.v1.ApplyRunRequest.changes:type_name -> onceward.v1.RunChange
-	27, // 34: onceward.v1.RunChange.resolve:type_name -> onceward.v1.ResolveRequest
-	29, // 35: onceward.v1.RunChange.forget:type_name -> onceward.v1.ForgetRequest
-	36, // 36: onceward.v1.ApplyRunResponse.results:type_name -> onceward.v1.RunChangeResult
-	28, // 37: onceward.v1.RunChangeResult.resolve:type_name -> onceward.v1.ResolveResponse
-	30, // 38: onceward.v1.RunChangeResult.forget:type_name -> onceward.v1.ForgetResponse
-	84, // 39: onceward.v1.RunChangeResult.error:type_name -> google.rpc.Status
-	45, // 40: onceward.v1.GetServerInfoResponse.topology:type_name -> onceward.v1.Topology
-	47, // 41: onceward.v1.GetServerInfoResponse.limits:type_name -> onceward.v1.Limits
-	48, // 42: onceward.v1.GetServerInfoResponse.defaults:type_name -> onceward.v1.Defaults
-	49, // 43: onceward.v1.GetServerInfoResponse.warnings:type_name -> onceward.v1.Warning
-	50, // 44: onceward.v1.GetServerInfoResponse.gap_windows:type_name -> onceward.v1.GapWindow
-	43, // 45: onceward.v1.GetServerInfoResponse.leases:type_name -> onceward.v1.LeaseInfo
-	42, // 46: onceward.v1.GetServerInfoResponse.caller:type_name -> onceward.v1.CallerInfo
-	41, // 47: onceward.v1.GetServerInfoResponse.sidecars:type_name -> onceward.v1.SidecarInfo
-	81, // 48: onceward.v1.SidecarInfo.seen_at:type_name -> google.protobuf.Timestamp
-	44, // 49: onceward.v1.LeaseInfo.nodes:type_name -> onceward.v1.LeaseNode
-	5,  // 50: onceward.v1.LeaseNode.state:type_name -> onceward.v1.LeaseNode.State
-	46, // 51: onceward.v1.Topology.shards:type_name -> onceward.v1.Shard
-	6,  // 52: onceward.v1.Shard.state:type_name -> onceward.v1.Shard.State
-	81, // 53: onceward.v1.Warning.since:type_name -> google.protobuf.Timestamp
-	81, // 54: onceward.v1.GapWindow.began_at:type_name -> google.protobuf.Timestamp
-	81, // 55: onceward.v1.GapWindow.noticed_at:type_name -> google.protobuf.Timestamp
-	53, // 56: onceward.v1.GetActivityResponse.samples:type_name -> onceward.v1.ActivitySample
-	81, // 57: onceward.v1.ActivitySample.at:type_name -> google.protobuf.Timestamp
-	62, // 58: onceward.v1.GetStatsResponse.namespaces:type_name -> onceward.v1.NamespaceStats
-	60, // 59: onceward.v1.GetStatsResponse.retried_operations:type_name -> onceward.v1.RetriedOperation
-	61, // 60: onceward.v1.GetStatsResponse.retried_records:type_name -> onceward.v1.RetriedRecord
-	81, // 61: onceward.v1.GetRetryStatsResponse.since:type_name -> google.protobuf.Timestamp
-	58, // 62: onceward.v1.GetRetryStatsResponse.operations:type_name -> onceward.v1.OperationRetries
-	59, // 63: onceward.v1.GetRetryStatsResponse.anomalies:type_name -> onceward.v1.RetryAnomaly
-	81, // 64: onceward.v1.RetryAnomaly.first_seen_at:type_name -> google.protobuf.Timestamp
-	81, // 65: onceward.v1.RetryAnomaly.last_seen_at:type_name -> google.protobuf.Timestamp
-	82, // 66: onceward.v1.RetriedRecord.address:type_name -> onceward.v1.RecordAddress
-	63, // 67: onceward.v1.NamespaceStats.outcomes:type_name -> onceward.v1.OutcomeCount
-	64, // 68: onceward.v1.NamespaceStats.unfinished:type_name -> onceward.v1.UnfinishedCount
-	81, // 69: onceward.v1.NamespaceStats.census_at:type_name -> google.protobuf.Timestamp
-	79, // 70: onceward.v1.UnfinishedCount.state:type_name -> onceward.v1.Record.State
-	7,  // 71: onceward.v1.UpgradeResponse.outcome:type_name -> onceward.v1.UpgradeResponse.Outcome
-	75, // 72: onceward.v1.UpgradeResponse.old_sidecars:type_name -> onceward.v1.OldSidecar
-	74, // 73: onceward.v1.AcceptLossResponse.shards:type_name -> onceward.v1.WaitingShard
-	8,  // 74: onceward.v1.MergeRequest.step:type_name -> onceward.v1.MergeRequest.Step
-	73, // 75: onceward.v1.MergeRequest.before:type_name -> onceward.v1.StoredValue
-	73, // 76: onceward.v1.MergeResponse.values:type_name -> onceward.v1.StoredValue
-	81, // 77: onceward.v1.OldSidecar.last_write_at:type_name -> google.protobuf.Timestamp
-	9,  // 78: onceward.v1.AdminService.ListRecords:input_type -> onceward.v1.ListRecordsRequest
-	11, // 79: onceward.v1.AdminService.GroupRecords:input_type -> onceward.v1.GroupRecordsRequest
-	14, // 80: onceward.v1.AdminService.FindRecords:input_type -> onceward.v1.FindRecordsRequest
-	19, // 81: onceward.v1.AdminService.ReadResult:input_type -> onceward.v1.ReadResultRequest
-	21, // 82: onceward.v1.AdminService.ListNamespaces:input_type -> onceward.v1.ListNamespacesRequest
-	24, // 83: onceward.v1.AdminService.ListAudit:input_type -> onceward.v1.ListAuditRequest
-	27, // 84: onceward.v1.AdminService.Resolve:input_type -> onceward.v1.ResolveRequest
-	29, // 85: onceward.v1.AdminService.Forget:input_type -> onceward.v1.ForgetRequest
-	17, // 86: onceward.v1.AdminService.Erase:input_type -> onceward.v1.EraseRequest
-	31, // 87: onceward.v1.AdminService.StartRun:input_type -> onceward.v1.StartRunRequest
-	33, // 88: onceward.v1.AdminService.ApplyRun:input_type -> onceward.v1.ApplyRunRequest
-	37, // 89: onceward.v1.AdminService.EndRun:input_type -> onceward.v1.EndRunRequest
-	65, // 90: onceward.v1.AdminService.Upgrade:input_type -> onceward.v1.UpgradeRequest
-	67, // 91: onceward.v1.AdminService.AcceptLoss:input_type -> onceward.v1.AcceptLossRequest
-	69, // 92: onceward.v1.AdminService.ReadBackup:input_type -> onceward.v1.ReadBackupRequest
-	71, // 93: onceward.v1.AdminService.Merge:input_type -> onceward.v1.MergeRequest
-	39, // 94: onceward.v1.AdminService.GetServerInfo:input_type -> onceward.v1.GetServerInfoRequest
-	54, // 95: onceward.v1.AdminService.GetStats:input_type -> onceward.v1.GetStatsRequest
-	51, // 96: onceward.v1.AdminService.GetActivity:input_type -> onceward.v1.GetActivityRequest
-	56, // 97: onceward.v1.AdminService.GetRetryStats:input_type -> onceward.v1.GetRetryStatsRequest
-	10, // 98: onceward.v1.AdminService.ListRecords:output_type -> onceward.v1.ListRecordsResponse
-	12, // 99: onceward.v1.AdminService.GroupRecords:output_type -> onceward.v1.GroupRecordsResponse
-	15, // 100: onceward.v1.AdminService.FindRecords:output_type -> onceward.v1.FindRecordsResponse
-	20, // 101: onceward.v1.AdminService.ReadResult:output_type -> onceward.v1.ReadResultResponse
-	22, // 102: onceward.v1.AdminService.ListNamespaces:output_type -> onceward.v1.ListNamespacesResponse
-	25, // 103: onceward.v1.AdminService.ListAudit:output_type -> onceward.v1.ListAuditResponse
-	28, // 104: onceward.v1.AdminService.Resolve:output_type -> onceward.v1.ResolveResponse
-	30, // 105: onceward.v1.AdminService.Forget:output_type -> onceward.v1.ForgetResponse
-	18, // 106: onceward.v1.AdminService.Erase:output_type -> onceward.v1.EraseResponse
-	32, // 107: onceward.v1.AdminService.StartRun:output_type -> onceward.v1.StartRunResponse
-	35, // 108: onceward.v1.AdminService.ApplyRun:output_type -> onceward.v1.ApplyRunResponse
-	38, // 109: onceward.v1.AdminService.EndRun:output_type -> onceward.v1.EndRunResponse
-	66, // 110: onceward.v1.AdminService.Upgrade:output_type -> onceward.v1.UpgradeResponse
-	68, // 111: onceward.v1.AdminService.AcceptLoss:output_type -> onceward.v1.AcceptLossResponse
-	70, // 112: onceward.v1.AdminService.ReadBackup:output_type -> onceward.v1.ReadBackupResponse
-	72, // 113: onceward.v1.AdminService.Merge:output_type -> onceward.v1.MergeResponse
-	40, // 114: onceward.v1.AdminService.GetServerInfo:output_type -> onceward.v1.GetServerInfoResponse
-	55, // 115: onceward.v1.AdminService.GetStats:output_type -> onceward.v1.GetStatsResponse
-	52, // 116: onceward.v1.AdminService.GetActivity:output_type -> onceward.v1.GetActivityResponse
-	57, // 117: onceward.v1.AdminService.GetRetryStats:output_type -> onceward.v1.GetRetryStatsResponse
-	98, // [98:118] is the sub-list for method output_type
-	78, // [78:98] is the sub-list for method input_type
-	78, // [78:78] is the sub-list for extension type_name
-	78, // [78:78] is the sub-list for extension extendee
-	0,  // [0:78] is the sub-list for field type_name
+	85,  // 0: onceward.v1.ListRecordsRequest.states:type_name -> onceward.v1.Record.State
+	86,  // 1: onceward.v1.ListRecordsResponse.records:type_name -> onceward.v1.Record
+	85,  // 2: onceward.v1.GroupRecordsRequest.states:type_name -> onceward.v1.Record.State
+	15,  // 3: onceward.v1.GroupRecordsResponse.groups:type_name -> onceward.v1.RecordGroup
+	66,  // 4: onceward.v1.RecordGroup.states:type_name -> onceward.v1.UnfinishedCount
+	87,  // 5: onceward.v1.RecordGroup.first_at:type_name -> google.protobuf.Timestamp
+	87,  // 6: onceward.v1.RecordGroup.last_at:type_name -> google.protobuf.Timestamp
+	88,  // 7: onceward.v1.RecordGroup.examples:type_name -> onceward.v1.RecordAddress
+	82,  // 8: onceward.v1.FindRecordsRequest.scope_parts:type_name -> onceward.v1.FindRecordsRequest.ScopePartsEntry
+	86,  // 9: onceward.v1.FindRecordsResponse.records:type_name -> onceward.v1.Record
+	18,  // 10: onceward.v1.FindRecordsResponse.events:type_name -> onceward.v1.FoundEvent
+	87,  // 11: onceward.v1.FoundEvent.accepted_at:type_name -> google.protobuf.Timestamp
+	88,  // 12: onceward.v1.EraseRequest.address:type_name -> onceward.v1.RecordAddress
+	0,   // 13: onceward.v1.EraseResponse.outcome:type_name -> onceward.v1.EraseResponse.Outcome
+	88,  // 14: onceward.v1.EraseResponse.records:type_name -> onceward.v1.RecordAddress
+	86,  // 15: onceward.v1.EraseResponse.unfinished:type_name -> onceward.v1.Record
+	88,  // 16: onceward.v1.ReadResultRequest.address:type_name -> onceward.v1.RecordAddress
+	86,  // 17: onceward.v1.ReadResultResponse.record:type_name -> onceward.v1.Record
+	25,  // 18: onceward.v1.ListNamespacesResponse.namespaces:type_name -> onceward.v1.NamespaceSummary
+	66,  // 19: onceward.v1.NamespaceSummary.unfinished:type_name -> onceward.v1.UnfinishedCount
+	87,  // 20: onceward.v1.NamespaceSummary.counted_at:type_name -> google.protobuf.Timestamp
+	1,   // 21: onceward.v1.ListAuditRequest.runs:type_name -> onceward.v1.ListAuditRequest.Runs
+	28,  // 22: onceward.v1.ListAuditResponse.entries:type_name -> onceward.v1.AuditEntry
+	87,  // 23: onceward.v1.AuditEntry.at:type_name -> google.protobuf.Timestamp
+	83,  // 24: onceward.v1.AuditEntry.details:type_name -> onceward.v1.AuditEntry.DetailsEntry
+	88,  // 25: onceward.v1.ResolveRequest.address:type_name -> onceward.v1.RecordAddress
+	2,   // 26: onceward.v1.ResolveRequest.resolution:type_name -> onceward.v1.ResolveRequest.Resolution
+	89,  // 27: onceward.v1.ResolveRequest.result:type_name -> onceward.v1.Result
+	3,   // 28: onceward.v1.ResolveResponse.outcome:type_name -> onceward.v1.ResolveResponse.Outcome
+	88,  // 29: onceward.v1.ForgetRequest.address:type_name -> onceward.v1.RecordAddress
+	4,   // 30: onceward.v1.ForgetResponse.outcome:type_name -> onceward.v1.ForgetResponse.Outcome
+	86,  // 31: onceward.v1.ForgetResponse.record:type_name -> onceward.v1.Record
+	84,  // 32: onceward.v1.StartRunRequest.details:type_name -> onceward.v1.StartRunRequest.DetailsEntry
+	36,  // 33: onceward.v1.ApplyRunRequest.changes:type_name -> onceward.v1.RunChange
+	29,  // 34: onceward.v1.RunChange.resolve:type_name -> onceward.v1.ResolveRequest
+	31,  // 35: onceward.v1.RunChange.forget:type_name -> onceward.v1.ForgetRequest
+	38,  // 36: onceward.v1.ApplyRunResponse.results:type_name -> onceward.v1.RunChangeResult
+	30,  // 37: onceward.v1.RunChangeResult.resolve:type_name -> onceward.v1.ResolveResponse
+	32,  // 38: onceward.v1.RunChangeResult.forget:type_name -> onceward.v1.ForgetResponse
+	90,  // 39: onceward.v1.RunChangeResult.error:type_name -> google.rpc.Status
+	47,  // 40: onceward.v1.GetServerInfoResponse.topology:type_name -> onceward.v1.Topology
+	49,  // 41: onceward.v1.GetServerInfoResponse.limits:type_name -> onceward.v1.Limits
+	50,  // 42: onceward.v1.GetServerInfoResponse.defaults:type_name -> onceward.v1.Defaults
+	51,  // 43: onceward.v1.GetServerInfoResponse.warnings:type_name -> onceward.v1.Warning
+	52,  // 44: onceward.v1.GetServerInfoResponse.gap_windows:type_name -> onceward.v1.GapWindow
+	45,  // 45: onceward.v1.GetServerInfoResponse.leases:type_name -> onceward.v1.LeaseInfo
+	44,  // 46: onceward.v1.GetServerInfoResponse.caller:type_name -> onceward.v1.CallerInfo
+	43,  // 47: onceward.v1.GetServerInfoResponse.sidecars:type_name -> onceward.v1.SidecarInfo
+	87,  // 48: onceward.v1.SidecarInfo.seen_at:type_name -> google.protobuf.Timestamp
+	46,  // 49: onceward.v1.LeaseInfo.nodes:type_name -> onceward.v1.LeaseNode
+	5,   // 50: onceward.v1.LeaseNode.state:type_name -> onceward.v1.LeaseNode.State
+	48,  // 51: onceward.v1.Topology.shards:type_name -> onceward.v1.Shard
+	6,   // 52: onceward.v1.Shard.state:type_name -> onceward.v1.Shard.State
+	87,  // 53: onceward.v1.Warning.since:type_name -> google.protobuf.Timestamp
+	87,  // 54: onceward.v1.GapWindow.began_at:type_name -> google.protobuf.Timestamp
+	87,  // 55: onceward.v1.GapWindow.noticed_at:type_name -> google.protobuf.Timestamp
+	55,  // 56: onceward.v1.GetActivityResponse.samples:type_name -> onceward.v1.ActivitySample
+	87,  // 57: onceward.v1.ActivitySample.at:type_name -> google.protobuf.Timestamp
+	64,  // 58: onceward.v1.GetStatsResponse.namespaces:type_name -> onceward.v1.NamespaceStats
+	62,  // 59: onceward.v1.GetStatsResponse.retried_operations:type_name -> onceward.v1.RetriedOperation
+	63,  // 60: onceward.v1.GetStatsResponse.retried_records:type_name -> onceward.v1.RetriedRecord
+	87,  // 61: onceward.v1.GetRetryStatsResponse.since:type_name -> google.protobuf.Timestamp
+	60,  // 62: onceward.v1.GetRetryStatsResponse.operations:type_name -> onceward.v1.OperationRetries
+	61,  // 63: onceward.v1.GetRetryStatsResponse.anomalies:type_name -> onceward.v1.RetryAnomaly
+	87,  // 64: onceward.v1.RetryAnomaly.first_seen_at:type_name -> google.protobuf.Timestamp
+	87,  // 65: onceward.v1.RetryAnomaly.last_seen_at:type_name -> google.protobuf.Timestamp
+	88,  // 66: onceward.v1.RetriedRecord.address:type_name -> onceward.v1.RecordAddress
+	65,  // 67: onceward.v1.NamespaceStats.outcomes:type_name -> onceward.v1.OutcomeCount
+	66,  // 68: onceward.v1.NamespaceStats.unfinished:type_name -> onceward.v1.UnfinishedCount
+	87,  // 69: onceward.v1.NamespaceStats.census_at:type_name -> google.protobuf.Timestamp
+	85,  // 70: onceward.v1.UnfinishedCount.state:type_name -> onceward.v1.Record.State
+	7,   // 71: onceward.v1.UpgradeResponse.outcome:type_name -> onceward.v1.UpgradeResponse.Outcome
+	77,  // 72: onceward.v1.UpgradeResponse.old_sidecars:type_name -> onceward.v1.OldSidecar
+	76,  // 73: onceward.v1.AcceptLossResponse.shards:type_name -> onceward.v1.WaitingShard
+	8,   // 74: onceward.v1.MergeRequest.step:type_name -> onceward.v1.MergeRequest.Step
+	75,  // 75: onceward.v1.MergeRequest.before:type_name -> onceward.v1.StoredValue
+	75,  // 76: onceward.v1.MergeResponse.values:type_name -> onceward.v1.StoredValue
+	87,  // 77: onceward.v1.OldSidecar.last_write_at:type_name -> google.protobuf.Timestamp
+	85,  // 78: onceward.v1.ListOutcomesRequest.states:type_name -> onceward.v1.Record.State
+	80,  // 79: onceward.v1.ListOutcomesResponse.outcomes:type_name -> onceward.v1.JournalEntry
+	81,  // 80: onceward.v1.ListOutcomesResponse.holes:type_name -> onceward.v1.JournalHole
+	88,  // 81: onceward.v1.JournalEntry.address:type_name -> onceward.v1.RecordAddress
+	85,  // 82: onceward.v1.JournalEntry.state:type_name -> onceward.v1.Record.State
+	9,   // 83: onceward.v1.JournalEntry.ending:type_name -> onceward.v1.JournalEntry.Ending
+	87,  // 84: onceward.v1.JournalEntry.created_at:type_name -> google.protobuf.Timestamp
+	87,  // 85: onceward.v1.JournalEntry.finished_at:type_name -> google.protobuf.Timestamp
+	10,  // 86: onceward.v1.JournalHole.reason:type_name -> onceward.v1.JournalHole.Reason
+	87,  // 87: onceward.v1.JournalHole.from:type_name -> google.protobuf.Timestamp
+	87,  // 88: onceward.v1.JournalHole.to:type_name -> google.protobuf.Timestamp
+	11,  // 89: onceward.v1.AdminService.ListRecords:input_type -> onceward.v1.ListRecordsRequest
+	13,  // 90: onceward.v1.AdminService.GroupRecords:input_type -> onceward.v1.GroupRecordsRequest
+	16,  // 91: onceward.v1.AdminService.FindRecords:input_type -> onceward.v1.FindRecordsRequest
+	21,  // 92: onceward.v1.AdminService.ReadResult:input_type -> onceward.v1.ReadResultRequest
+	23,  // 93: onceward.v1.AdminService.ListNamespaces:input_type -> onceward.v1.ListNamespacesRequest
+	26,  // 94: onceward.v1.AdminService.ListAudit:input_type -> onceward.v1.ListAuditRequest
+	78,  // 95: onceward.v1.AdminService.ListOutcomes:input_type -> onceward.v1.ListOutcomesRequest
+	29,  // 96: onceward.v1.AdminService.Resolve:input_type -> onceward.v1.ResolveRequest
+	31,  // 97: onceward.v1.AdminService.Forget:input_type -> onceward.v1.ForgetRequest
+	19,  // 98: onceward.v1.AdminService.Erase:input_type -> onceward.v1.EraseRequest
+	33,  // 99: onceward.v1.AdminService.StartRun:input_type -> onceward.v1.StartRunRequest
+	35,  // 100: onceward.v1.AdminService.ApplyRun:input_type -> onceward.v1.ApplyRunRequest
+	39,  // 101: onceward.v1.AdminService.EndRun:input_type -> onceward.v1.EndRunRequest
+	67,  // 102: onceward.v1.AdminService.Upgrade:input_type -> onceward.v1.UpgradeRequest
+	69,  // 103: onceward.v1.AdminService.AcceptLoss:input_type -> onceward.v1.AcceptLossRequest
+	71,  // 104: onceward.v1.AdminService.ReadBackup:input_type -> onceward.v1.ReadBackupRequest
+	73,  // 105: onceward.v1.AdminService.Merge:input_type -> onceward.v1.MergeRequest
+	41,  // 106: onceward.v1.AdminService.GetServerInfo:input_type -> onceward.v1.GetServerInfoRequest
+	56,  // 107: onceward.v1.AdminService.GetStats:input_type -> onceward.v1.GetStatsRequest
+	53,  // 108: onceward.v1.AdminService.GetActivity:input_type -> onceward.v1.GetActivityRequest
+	58,  // 109: onceward.v1.AdminService.GetRetryStats:input_type -> onceward.v1.GetRetryStatsRequest
+	12,  // 110: onceward.v1.AdminService.ListRecords:output_type -> onceward.v1.ListRecordsResponse
+	14,  // 111: onceward.v1.AdminService.GroupRecords:output_type -> onceward.v1.GroupRecordsResponse
+	17,  // 112: onceward.v1.AdminService.FindRecords:output_type -> onceward.v1.FindRecordsResponse
+	22,  // 113: onceward.v1.AdminService.ReadResult:output_type -> onceward.v1.ReadResultResponse
+	24,  // 114: onceward.v1.AdminService.ListNamespaces:output_type -> onceward.v1.ListNamespacesResponse
+	27,  // 115: onceward.v1.AdminService.ListAudit:output_type -> onceward.v1.ListAuditResponse
+	79,  // 116: onceward.v1.AdminService.ListOutcomes:output_type -> onceward.v1.ListOutcomesResponse
+	30,  // 117: onceward.v1.AdminService.Resolve:output_type -> onceward.v1.ResolveResponse
+	32,  // 118: onceward.v1.AdminService.Forget:output_type -> onceward.v1.ForgetResponse
+	20,  // 119: onceward.v1.AdminService.Erase:output_type -> onceward.v1.EraseResponse
+	34,  // 120: onceward.v1.AdminService.StartRun:output_type -> onceward.v1.StartRunResponse
+	37,  // 121: onceward.v1.AdminService.ApplyRun:output_type -> onceward.v1.ApplyRunResponse
+	40,  // 122: onceward.v1.AdminService.EndRun:output_type -> onceward.v1.EndRunResponse
+	68,  // 123: onceward.v1.AdminService.Upgrade:output_type -> onceward.v1.UpgradeResponse
+	70,  // 124: onceward.v1.AdminService.AcceptLoss:output_type -> onceward.v1.AcceptLossResponse
+	72,  // 125: onceward.v1.AdminService.ReadBackup:output_type -> onceward.v1.ReadBackupResponse
+	74,  // 126: onceward.v1.AdminService.Merge:output_type -> onceward.v1.MergeResponse
+	42,  // 127: onceward.v1.AdminService.GetServerInfo:output_type -> onceward.v1.GetServerInfoResponse
+	57,  // 128: onceward.v1.AdminService.GetStats:output_type -> onceward.v1.GetStatsResponse
+	54,  // 129: onceward.v1.AdminService.GetActivity:output_type -> onceward.v1.GetActivityResponse
+	59,  // 130: onceward.v1.AdminService.GetRetryStats:output_type -> onceward.v1.GetRetryStatsResponse
+	110, // [110:131] is the sub-list for method output_type
+	89,  // [89:110] is the sub-list for method input_type
+	89,  // [89:89] is the sub-list for extension type_name
+	89,  // [89:89] is the sub-list for extension extendee
+	0,   // [0:89] is the sub-list for field type_name
 }
 
 func init() { file_onceward_v1_admin_proto_init() }
@@ -7162,13 +7724,14 @@ func file_onceward_v1_admin_proto_init() {
 	}
 	file_onceward_v1_admin_proto_msgTypes[44].OneofWrappers = []any{}
 	file_onceward_v1_admin_proto_msgTypes[55].OneofWrappers = []any{}
+	file_onceward_v1_admin_proto_msgTypes[67].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_onceward_v1_admin_proto_rawDesc), len(file_onceward_v1_admin_proto_rawDesc)),
-			NumEnums:      9,
-			NumMessages:   70,
+			NumEnums:      11,
+			NumMessages:   74,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

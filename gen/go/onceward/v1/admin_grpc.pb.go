@@ -25,6 +25,7 @@ const (
 	AdminService_ReadResult_FullMethodName     = "/onceward.v1.AdminService/ReadResult"
 	AdminService_ListNamespaces_FullMethodName = "/onceward.v1.AdminService/ListNamespaces"
 	AdminService_ListAudit_FullMethodName      = "/onceward.v1.AdminService/ListAudit"
+	AdminService_ListOutcomes_FullMethodName   = "/onceward.v1.AdminService/ListOutcomes"
 	AdminService_Resolve_FullMethodName        = "/onceward.v1.AdminService/Resolve"
 	AdminService_Forget_FullMethodName         = "/onceward.v1.AdminService/Forget"
 	AdminService_Erase_FullMethodName          = "/onceward.v1.AdminService/Erase"
@@ -71,6 +72,9 @@ type AdminServiceClient interface {
 	// Lists the operator actions of a namespace, the newest first. Actions that affect the whole store are listed in
 	// every namespace.
 	ListAudit(ctx context.Context, in *ListAuditRequest, opts ...grpc.CallOption) (*ListAuditResponse, error)
+	// Lists the journal of a namespace: each time that a record finished, the newest first. It needs the setting
+	// `journal`. Check `holes` before you treat the list as complete.
+	ListOutcomes(ctx context.Context, in *ListOutcomesRequest, opts ...grpc.CallOption) (*ListOutcomesResponse, error)
 	// Sets the outcome of an unfinished record after an operator has checked its effect. It never changes a running
 	// attempt or a finished record. Audited.
 	Resolve(ctx context.Context, in *ResolveRequest, opts ...grpc.CallOption) (*ResolveResponse, error)
@@ -183,6 +187,16 @@ func (c *adminServiceClient) ListAudit(ctx context.Context, in *ListAuditRequest
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(ListAuditResponse)
 	err := c.cc.Invoke(ctx, AdminService_ListAudit_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *adminServiceClient) ListOutcomes(ctx context.Context, in *ListOutcomesRequest, opts ...grpc.CallOption) (*ListOutcomesResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ListOutcomesResponse)
+	err := c.cc.Invoke(ctx, AdminService_ListOutcomes_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -359,6 +373,9 @@ type AdminServiceServer interface {
 	// Lists the operator actions of a namespace, the newest first. Actions that affect the whole store are listed in
 	// every namespace.
 	ListAudit(context.Context, *ListAuditRequest) (*ListAuditResponse, error)
+	// Lists the journal of a namespace: each time that a record finished, the newest first. It needs the setting
+	// `journal`. Check `holes` before you treat the list as complete.
+	ListOutcomes(context.Context, *ListOutcomesRequest) (*ListOutcomesResponse, error)
 	// Sets the outcome of an unfinished record after an operator has checked its effect. It never changes a running
 	// attempt or a finished record. Audited.
 	Resolve(context.Context, *ResolveRequest) (*ResolveResponse, error)
@@ -434,6 +451,9 @@ func (UnimplementedAdminServiceServer) ListNamespaces(context.Context, *ListName
 }
 func (UnimplementedAdminServiceServer) ListAudit(context.Context, *ListAuditRequest) (*ListAuditResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method ListAudit not implemented")
+}
+func (UnimplementedAdminServiceServer) ListOutcomes(context.Context, *ListOutcomesRequest) (*ListOutcomesResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ListOutcomes not implemented")
 }
 func (UnimplementedAdminServiceServer) Resolve(context.Context, *ResolveRequest) (*ResolveResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Resolve not implemented")
@@ -602,6 +622,24 @@ func _AdminService_ListAudit_Handler(srv interface{}, ctx context.Context, dec f
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
 		return srv.(AdminServiceServer).ListAudit(ctx, req.(*ListAuditRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _AdminService_ListOutcomes_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ListOutcomesRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(AdminServiceServer).ListOutcomes(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: AdminService_ListOutcomes_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(AdminServiceServer).ListOutcomes(ctx, req.(*ListOutcomesRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -888,6 +926,10 @@ var AdminService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "ListAudit",
 			Handler:    _AdminService_ListAudit_Handler,
+		},
+		{
+			MethodName: "ListOutcomes",
+			Handler:    _AdminService_ListOutcomes_Handler,
 		},
 		{
 			MethodName: "Resolve",

@@ -814,8 +814,10 @@ type CompleteRequest struct {
 	// weeks. Clamped to 1000..31536000000 (365 d), and never shorter than the result's retention. 0 = the namespace's
 	// value, 7 d by default. Ignored with `RETRYABLE`.
 	TombstoneRetentionMs uint64 `protobuf:"varint,8,opt,name=tombstone_retention_ms,json=tombstoneRetentionMs,proto3" json:"tombstone_retention_ms,omitempty"`
-	unknownFields        protoimpl.UnknownFields
-	sizeCache            protoimpl.SizeCache
+	// The caller did not run this attempt, but found its outcome at the target. Only the journal records this.
+	LookedUp      bool `protobuf:"varint,9,opt,name=looked_up,json=lookedUp,proto3" json:"looked_up,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *CompleteRequest) Reset() {
@@ -902,6 +904,13 @@ func (x *CompleteRequest) GetTombstoneRetentionMs() uint64 {
 		return x.TombstoneRetentionMs
 	}
 	return 0
+}
+
+func (x *CompleteRequest) GetLookedUp() bool {
+	if x != nil {
+		return x.LookedUp
+	}
+	return false
 }
 
 // Whether the completion was stored.
@@ -2333,7 +2342,7 @@ const file_onceward_v1_idempotency_proto_rawDesc = "" +
 	"\vBACKING_OFF\x10\x06\x12\t\n" +
 	"\x05STALE\x10\a\x12\a\n" +
 	"\x03GAP\x10\b\x12\f\n" +
-	"\bCONFLICT\x10\t\"\xad\x03\n" +
+	"\bCONFLICT\x10\t\"\xca\x03\n" +
 	"\x0fCompleteRequest\x124\n" +
 	"\aaddress\x18\x01 \x01(\v2\x1a.onceward.v1.RecordAddressR\aaddress\x12#\n" +
 	"\rfencing_token\x18\x02 \x01(\x04R\ffencingToken\x125\n" +
@@ -2342,7 +2351,8 @@ const file_onceward_v1_idempotency_proto_rawDesc = "" +
 	"\x05error\x18\x05 \x01(\tR\x05error\x12$\n" +
 	"\x0eretry_after_ms\x18\x06 \x01(\x04R\fretryAfterMs\x12!\n" +
 	"\fretention_ms\x18\a \x01(\x04R\vretentionMs\x124\n" +
-	"\x16tombstone_retention_ms\x18\b \x01(\x04R\x14tombstoneRetentionMs\"F\n" +
+	"\x16tombstone_retention_ms\x18\b \x01(\x04R\x14tombstoneRetentionMs\x12\x1b\n" +
+	"\tlooked_up\x18\t \x01(\bR\blookedUp\"F\n" +
 	"\x04Kind\x12\x14\n" +
 	"\x10KIND_UNSPECIFIED\x10\x00\x12\r\n" +
 	"\tSUCCEEDED\x10\x01\x12\n" +

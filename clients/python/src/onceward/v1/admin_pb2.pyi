@@ -1061,6 +1061,7 @@ class ResolveRequest(_message.Message):
     SEEN_UPDATED_AT_MS_FIELD_NUMBER: _builtins.int
     TOMBSTONE_AT_LEAST_FIELD_NUMBER: _builtins.int
     ALLOW_OLD_FIELD_NUMBER: _builtins.int
+    AMEND_FIELD_NUMBER: _builtins.int
     resolution: Global___ResolveRequest.Resolution.ValueType
     """What the operator found. Required."""
     reason: _builtins.str
@@ -1083,6 +1084,11 @@ class ResolveRequest(_message.Message):
     """Uses the namespace's tombstone retention if that is longer than `tombstone_retention_ms`."""
     allow_old: _builtins.bool
     """Confirms a `RETRY` that would otherwise return `TOO_OLD`."""
+    amend: _builtins.bool
+    """Corrects a finished record: replaces its state and result in one step, so Begin returns `REPLAY` throughout. The
+    record keeps its fingerprint and `finished_at`, expires no earlier, and gets a new token. Requires `fencing_token`.
+    It is INVALID_ARGUMENT with `RETRY` or a stream. A compact tombstone returns `FINISHED`.
+    """
     @_builtins.property
     def address(self) -> _types_pb2.RecordAddress:
         """The record's address. Required."""
@@ -1106,10 +1112,11 @@ class ResolveRequest(_message.Message):
         seen_updated_at_ms: _builtins.int = ...,
         tombstone_at_least: _builtins.bool = ...,
         allow_old: _builtins.bool = ...,
+        amend: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["address", b"address", "result", b"result"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["actor", b"actor", "address", b"address", "allow_old", b"allow_old", "fencing_token", b"fencing_token", "reason", b"reason", "resolution", b"resolution", "result", b"result", "seen_updated_at_ms", b"seen_updated_at_ms", "tombstone_at_least", b"tombstone_at_least", "tombstone_retention_ms", b"tombstone_retention_ms"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["actor", b"actor", "address", b"address", "allow_old", b"allow_old", "amend", b"amend", "fencing_token", b"fencing_token", "reason", b"reason", "resolution", b"resolution", "result", b"result", "seen_updated_at_ms", b"seen_updated_at_ms", "tombstone_at_least", b"tombstone_at_least", "tombstone_retention_ms", b"tombstone_retention_ms"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -3287,3 +3294,258 @@ class OldSidecar(_message.Message):
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
 Global___OldSidecar: _TypeAlias = OldSidecar  # noqa: Y015
+
+@_typing.final
+class ListOutcomesRequest(_message.Message):
+    """Which outcomes to list. An outcome must match all filters."""
+
+    DESCRIPTOR: _descriptor.Descriptor
+
+    NAMESPACE_FIELD_NUMBER: _builtins.int
+    STATES_FIELD_NUMBER: _builtins.int
+    OPERATION_FIELD_NUMBER: _builtins.int
+    KEY_CONTAINS_FIELD_NUMBER: _builtins.int
+    FINISHED_AFTER_MS_FIELD_NUMBER: _builtins.int
+    FINISHED_BEFORE_MS_FIELD_NUMBER: _builtins.int
+    STARTED_BEFORE_MS_FIELD_NUMBER: _builtins.int
+    PAGE_SIZE_FIELD_NUMBER: _builtins.int
+    PAGE_TOKEN_FIELD_NUMBER: _builtins.int
+    namespace: _builtins.str
+    """The namespace, as in `RecordAddress.namespace`. Empty = `default`."""
+    operation: _builtins.str
+    """Only this operation. Not set = all."""
+    key_contains: _builtins.str
+    """Only keys that contain this text, ignoring case. Empty = all."""
+    finished_after_ms: _builtins.int
+    """Only records that finished at or after this time, in milliseconds since 1970. 0 = no bound."""
+    finished_before_ms: _builtins.int
+    """Only records that finished before this time, in milliseconds since 1970. 0 = no bound."""
+    started_before_ms: _builtins.int
+    """Only records whose first attempt began before this time, in milliseconds since 1970. 0 = no bound. With
+    `finished_after_ms`, it selects the records that were open during a period, however much later they finished.
+    """
+    page_size: _builtins.int
+    """The maximum number of outcomes in a page. 0..1000; 0 = 100. A short or empty page may still be followed by others."""
+    page_token: _builtins.str
+    """`next_page_token` of the previous page. Empty = the first page."""
+    @_builtins.property
+    def states(self) -> _containers.RepeatedScalarFieldContainer[_types_pb2.Record.State.ValueType]:
+        """`SUCCEEDED` or `FAILED`. Empty = both."""
+
+    def __init__(
+        self,
+        *,
+        namespace: _builtins.str = ...,
+        states: _abc.Iterable[_types_pb2.Record.State.ValueType] | None = ...,
+        operation: _builtins.str | None = ...,
+        key_contains: _builtins.str = ...,
+        finished_after_ms: _builtins.int = ...,
+        finished_before_ms: _builtins.int = ...,
+        started_before_ms: _builtins.int = ...,
+        page_size: _builtins.int = ...,
+        page_token: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_operation", b"_operation", "operation", b"operation"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_operation", b"_operation", "finished_after_ms", b"finished_after_ms", "finished_before_ms", b"finished_before_ms", "key_contains", b"key_contains", "namespace", b"namespace", "operation", b"operation", "page_size", b"page_size", "page_token", b"page_token", "started_before_ms", b"started_before_ms", "states", b"states"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    _WhichOneofReturnType__operation: _TypeAlias = _typing.Literal["operation"]  # noqa: Y015
+    _WhichOneofArgType__operation: _TypeAlias = _typing.Literal["_operation", b"_operation"]  # noqa: Y015
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__operation) -> _WhichOneofReturnType__operation | None: ...
+
+Global___ListOutcomesRequest: _TypeAlias = ListOutcomesRequest  # noqa: Y015
+
+@_typing.final
+class ListOutcomesResponse(_message.Message):
+    """One page of the journal."""
+
+    DESCRIPTOR: _descriptor.Descriptor
+
+    OUTCOMES_FIELD_NUMBER: _builtins.int
+    NEXT_PAGE_TOKEN_FIELD_NUMBER: _builtins.int
+    HOLES_FIELD_NUMBER: _builtins.int
+    next_page_token: _builtins.str
+    """Requests the next page. Opaque. Empty = this is the last page."""
+    @_builtins.property
+    def outcomes(self) -> _containers.RepeatedCompositeFieldContainer[Global___JournalEntry]:
+        """The outcomes, the newest first."""
+
+    @_builtins.property
+    def holes(self) -> _containers.RepeatedCompositeFieldContainer[Global___JournalHole]:
+        """The periods between `finished_after_ms` and `finished_before_ms` in which the journal may lack outcomes. Rows may
+        expire during a long listing, so use the holes of the last page.
+        """
+
+    def __init__(
+        self,
+        *,
+        outcomes: _abc.Iterable[Global___JournalEntry] | None = ...,
+        next_page_token: _builtins.str = ...,
+        holes: _abc.Iterable[Global___JournalHole] | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["holes", b"holes", "next_page_token", b"next_page_token", "outcomes", b"outcomes"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___ListOutcomesResponse: _TypeAlias = ListOutcomesResponse  # noqa: Y015
+
+@_typing.final
+class JournalEntry(_message.Message):
+    """One time that a record finished."""
+
+    DESCRIPTOR: _descriptor.Descriptor
+
+    class _Ending:
+        ValueType = _typing.NewType("ValueType", _builtins.int)
+        V: _TypeAlias = ValueType  # noqa: Y015
+
+    class _EndingEnumTypeWrapper(_enum_type_wrapper._EnumTypeWrapper[JournalEntry._Ending.ValueType], _builtins.type):
+        DESCRIPTOR: _descriptor.EnumDescriptor
+        ENDING_UNSPECIFIED: JournalEntry._Ending.ValueType  # 0
+        """Never in a response."""
+        COMPLETED: JournalEntry._Ending.ValueType  # 1
+        """Its attempt completed it within its lease."""
+        LATE: JournalEntry._Ending.ValueType  # 2
+        """Its attempt completed it after the lease had lapsed or the attempt had ended."""
+        RESTORED: JournalEntry._Ending.ValueType  # 3
+        """The store had lost the record, and a Complete created it again."""
+        LOOKUP: JournalEntry._Ending.ValueType  # 4
+        """A caller looked the effect up: see `CompleteRequest.looked_up`."""
+        RESOLVED: JournalEntry._Ending.ValueType  # 5
+        """An operator or the inbox resolved it."""
+        AMENDED: JournalEntry._Ending.ValueType  # 6
+        """An operator replaced its outcome. `state` is the latest one."""
+
+    class Ending(_Ending, metaclass=_EndingEnumTypeWrapper):
+        """How the record finished."""
+
+    ENDING_UNSPECIFIED: JournalEntry.Ending.ValueType  # 0
+    """Never in a response."""
+    COMPLETED: JournalEntry.Ending.ValueType  # 1
+    """Its attempt completed it within its lease."""
+    LATE: JournalEntry.Ending.ValueType  # 2
+    """Its attempt completed it after the lease had lapsed or the attempt had ended."""
+    RESTORED: JournalEntry.Ending.ValueType  # 3
+    """The store had lost the record, and a Complete created it again."""
+    LOOKUP: JournalEntry.Ending.ValueType  # 4
+    """A caller looked the effect up: see `CompleteRequest.looked_up`."""
+    RESOLVED: JournalEntry.Ending.ValueType  # 5
+    """An operator or the inbox resolved it."""
+    AMENDED: JournalEntry.Ending.ValueType  # 6
+    """An operator replaced its outcome. `state` is the latest one."""
+
+    ADDRESS_FIELD_NUMBER: _builtins.int
+    STATE_FIELD_NUMBER: _builtins.int
+    ENDING_FIELD_NUMBER: _builtins.int
+    ATTEMPTS_FIELD_NUMBER: _builtins.int
+    MAYBE_EXECUTED_FIELD_NUMBER: _builtins.int
+    CREATED_AT_FIELD_NUMBER: _builtins.int
+    FINISHED_AT_FIELD_NUMBER: _builtins.int
+    state: _types_pb2.Record.State.ValueType
+    """`SUCCEEDED` or `FAILED`."""
+    ending: Global___JournalEntry.Ending.ValueType
+    """How the record finished."""
+    attempts: _builtins.int
+    """As in `Record.attempts`."""
+    maybe_executed: _builtins.bool
+    """As in `Record.maybe_executed`."""
+    @_builtins.property
+    def address(self) -> _types_pb2.RecordAddress:
+        """The record's address."""
+
+    @_builtins.property
+    def created_at(self) -> _timestamp_pb2.Timestamp:
+        """When the first attempt began."""
+
+    @_builtins.property
+    def finished_at(self) -> _timestamp_pb2.Timestamp:
+        """When the record finished. An amendment does not change it."""
+
+    def __init__(
+        self,
+        *,
+        address: _types_pb2.RecordAddress | None = ...,
+        state: _types_pb2.Record.State.ValueType = ...,
+        ending: Global___JournalEntry.Ending.ValueType = ...,
+        attempts: _builtins.int = ...,
+        maybe_executed: _builtins.bool = ...,
+        created_at: _timestamp_pb2.Timestamp | None = ...,
+        finished_at: _timestamp_pb2.Timestamp | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["address", b"address", "created_at", b"created_at", "finished_at", b"finished_at"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["address", b"address", "attempts", b"attempts", "created_at", b"created_at", "ending", b"ending", "finished_at", b"finished_at", "maybe_executed", b"maybe_executed", "state", b"state"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___JournalEntry: _TypeAlias = JournalEntry  # noqa: Y015
+
+@_typing.final
+class JournalHole(_message.Message):
+    """A period in which the journal may lack outcomes."""
+
+    DESCRIPTOR: _descriptor.Descriptor
+
+    class _Reason:
+        ValueType = _typing.NewType("ValueType", _builtins.int)
+        V: _TypeAlias = ValueType  # noqa: Y015
+
+    class _ReasonEnumTypeWrapper(_enum_type_wrapper._EnumTypeWrapper[JournalHole._Reason.ValueType], _builtins.type):
+        DESCRIPTOR: _descriptor.EnumDescriptor
+        REASON_UNSPECIFIED: JournalHole._Reason.ValueType  # 0
+        """Never in a response."""
+        NOT_STARTED: JournalHole._Reason.ValueType  # 1
+        """The journal had not been turned on."""
+        OFF: JournalHole._Reason.ValueType  # 2
+        """The journal was turned off."""
+        EXPIRED: JournalHole._Reason.ValueType  # 3
+        """The rows have expired."""
+        LOST: JournalHole._Reason.ValueType  # 4
+        """The store may have lost writes, or was restored from a backup."""
+        NOT_WRITTEN: JournalHole._Reason.ValueType  # 5
+        """Records finished without a row: through a sidecar that is too old or could not read the store's setting, or in
+        another store that was merged into this one.
+        """
+
+    class Reason(_Reason, metaclass=_ReasonEnumTypeWrapper):
+        """Why outcomes may be missing."""
+
+    REASON_UNSPECIFIED: JournalHole.Reason.ValueType  # 0
+    """Never in a response."""
+    NOT_STARTED: JournalHole.Reason.ValueType  # 1
+    """The journal had not been turned on."""
+    OFF: JournalHole.Reason.ValueType  # 2
+    """The journal was turned off."""
+    EXPIRED: JournalHole.Reason.ValueType  # 3
+    """The rows have expired."""
+    LOST: JournalHole.Reason.ValueType  # 4
+    """The store may have lost writes, or was restored from a backup."""
+    NOT_WRITTEN: JournalHole.Reason.ValueType  # 5
+    """Records finished without a row: through a sidecar that is too old or could not read the store's setting, or in
+    another store that was merged into this one.
+    """
+
+    REASON_FIELD_NUMBER: _builtins.int
+    FROM_FIELD_NUMBER: _builtins.int
+    TO_FIELD_NUMBER: _builtins.int
+    reason: Global___JournalHole.Reason.ValueType
+    """Why outcomes may be missing."""
+    @_builtins.property
+    def to(self) -> _timestamp_pb2.Timestamp:
+        """The end. Not set = it has not ended."""
+
+    def __init__(
+        self,
+        *,
+        reason: Global___JournalHole.Reason.ValueType = ...,
+        to: _timestamp_pb2.Timestamp | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["from", b"from", "to", b"to"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["from", b"from", "reason", b"reason", "to", b"to"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___JournalHole: _TypeAlias = JournalHole  # noqa: Y015

@@ -69,6 +69,11 @@ class AdminServiceStub:
                 request_serializer=onceward_dot_v1_dot_admin__pb2.ListAuditRequest.SerializeToString,
                 response_deserializer=onceward_dot_v1_dot_admin__pb2.ListAuditResponse.FromString,
                 _registered_method=True)
+        self.ListOutcomes = channel.unary_unary(
+                '/onceward.v1.AdminService/ListOutcomes',
+                request_serializer=onceward_dot_v1_dot_admin__pb2.ListOutcomesRequest.SerializeToString,
+                response_deserializer=onceward_dot_v1_dot_admin__pb2.ListOutcomesResponse.FromString,
+                _registered_method=True)
         self.Resolve = channel.unary_unary(
                 '/onceward.v1.AdminService/Resolve',
                 request_serializer=onceward_dot_v1_dot_admin__pb2.ResolveRequest.SerializeToString,
@@ -194,6 +199,14 @@ class AdminServiceServicer:
     def ListAudit(self, request, context):
         """Lists the operator actions of a namespace, the newest first. Actions that affect the whole store are listed in
         every namespace.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def ListOutcomes(self, request, context):
+        """Lists the journal of a namespace: each time that a record finished, the newest first. It needs the setting
+        `journal`. Check `holes` before you treat the list as complete.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -349,6 +362,11 @@ def add_AdminServiceServicer_to_server(servicer, server):
                     servicer.ListAudit,
                     request_deserializer=onceward_dot_v1_dot_admin__pb2.ListAuditRequest.FromString,
                     response_serializer=onceward_dot_v1_dot_admin__pb2.ListAuditResponse.SerializeToString,
+            ),
+            'ListOutcomes': grpc.unary_unary_rpc_method_handler(
+                    servicer.ListOutcomes,
+                    request_deserializer=onceward_dot_v1_dot_admin__pb2.ListOutcomesRequest.FromString,
+                    response_serializer=onceward_dot_v1_dot_admin__pb2.ListOutcomesResponse.SerializeToString,
             ),
             'Resolve': grpc.unary_unary_rpc_method_handler(
                     servicer.Resolve,
@@ -588,6 +606,33 @@ class AdminService:
             '/onceward.v1.AdminService/ListAudit',
             onceward_dot_v1_dot_admin__pb2.ListAuditRequest.SerializeToString,
             onceward_dot_v1_dot_admin__pb2.ListAuditResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def ListOutcomes(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/onceward.v1.AdminService/ListOutcomes',
+            onceward_dot_v1_dot_admin__pb2.ListOutcomesRequest.SerializeToString,
+            onceward_dot_v1_dot_admin__pb2.ListOutcomesResponse.FromString,
             options,
             channel_credentials,
             insecure,

@@ -62,6 +62,10 @@ class AdminServiceStub:
     """Lists the operator actions of a namespace, the newest first. Actions that affect the whole store are listed in
     every namespace.
     """
+    ListOutcomes: _grpc.UnaryUnaryMultiCallable[_admin_pb2.ListOutcomesRequest, _admin_pb2.ListOutcomesResponse]
+    """Lists the journal of a namespace: each time that a record finished, the newest first. It needs the setting
+    `journal`. Check `holes` before you treat the list as complete.
+    """
     Resolve: _grpc.UnaryUnaryMultiCallable[_admin_pb2.ResolveRequest, _admin_pb2.ResolveResponse]
     """Sets the outcome of an unfinished record after an operator has checked its effect. It never changes a running
     attempt or a finished record. Audited.
@@ -155,6 +159,10 @@ class AdminServiceAsyncStub(AdminServiceStub):
     ListAudit: _aio.UnaryUnaryMultiCallable[_admin_pb2.ListAuditRequest, _admin_pb2.ListAuditResponse]  # type: ignore[assignment]
     """Lists the operator actions of a namespace, the newest first. Actions that affect the whole store are listed in
     every namespace.
+    """
+    ListOutcomes: _aio.UnaryUnaryMultiCallable[_admin_pb2.ListOutcomesRequest, _admin_pb2.ListOutcomesResponse]  # type: ignore[assignment]
+    """Lists the journal of a namespace: each time that a record finished, the newest first. It needs the setting
+    `journal`. Check `holes` before you treat the list as complete.
     """
     Resolve: _aio.UnaryUnaryMultiCallable[_admin_pb2.ResolveRequest, _admin_pb2.ResolveResponse]  # type: ignore[assignment]
     """Sets the outcome of an unfinished record after an operator has checked its effect. It never changes a running
@@ -282,6 +290,16 @@ class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
     ) -> _typing.Union[_admin_pb2.ListAuditResponse, _abc.Awaitable[_admin_pb2.ListAuditResponse]]:
         """Lists the operator actions of a namespace, the newest first. Actions that affect the whole store are listed in
         every namespace.
+        """
+
+    @_abc_1.abstractmethod
+    def ListOutcomes(
+        self,
+        request: _admin_pb2.ListOutcomesRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_admin_pb2.ListOutcomesResponse, _abc.Awaitable[_admin_pb2.ListOutcomesResponse]]:
+        """Lists the journal of a namespace: each time that a record finished, the newest first. It needs the setting
+        `journal`. Check `holes` before you treat the list as complete.
         """
 
     @_abc_1.abstractmethod

@@ -366,6 +366,7 @@ class CompleteRequest(_message.Message):
     RETRY_AFTER_MS_FIELD_NUMBER: _builtins.int
     RETENTION_MS_FIELD_NUMBER: _builtins.int
     TOMBSTONE_RETENTION_MS_FIELD_NUMBER: _builtins.int
+    LOOKED_UP_FIELD_NUMBER: _builtins.int
     fencing_token: _builtins.int
     """The attempt's token, from Begin. 0 is INVALID_ARGUMENT, or `NOT_FOUND` in a namespace with `fail_open`."""
     kind: Global___CompleteRequest.Kind.ValueType
@@ -388,6 +389,8 @@ class CompleteRequest(_message.Message):
     weeks. Clamped to 1000..31536000000 (365 d), and never shorter than the result's retention. 0 = the namespace's
     value, 7 d by default. Ignored with `RETRYABLE`.
     """
+    looked_up: _builtins.bool
+    """The caller did not run this attempt, but found its outcome at the target. Only the journal records this."""
     @_builtins.property
     def address(self) -> _types_pb2.RecordAddress:
         """The address that was passed to Begin, with all its parts. Required."""
@@ -407,10 +410,11 @@ class CompleteRequest(_message.Message):
         retry_after_ms: _builtins.int = ...,
         retention_ms: _builtins.int = ...,
         tombstone_retention_ms: _builtins.int = ...,
+        looked_up: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["address", b"address", "result", b"result"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["address", b"address", "error", b"error", "fencing_token", b"fencing_token", "kind", b"kind", "result", b"result", "retention_ms", b"retention_ms", "retry_after_ms", b"retry_after_ms", "tombstone_retention_ms", b"tombstone_retention_ms"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["address", b"address", "error", b"error", "fencing_token", b"fencing_token", "kind", b"kind", "looked_up", b"looked_up", "result", b"result", "retention_ms", b"retention_ms", "retry_after_ms", b"retry_after_ms", "tombstone_retention_ms", b"tombstone_retention_ms"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
