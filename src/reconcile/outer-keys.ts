@@ -9,7 +9,7 @@ import type { ExportRows } from "./export-rows.ts";
 import { FirstVisits } from "./first-visits.ts";
 import { type FileStart, Mentions } from "./mentions.ts";
 import { OtherColumns, type SearchedRow } from "./other-columns.ts";
-import { formsOf, KeyIndex, type KeyOptions } from "./record-keys.ts";
+import { formsOf, KeyIndex, type KeyOptions, namesOf } from "./record-keys.ts";
 
 export class OuterKeys {
   /** By the JSON of their addresses. */
@@ -30,7 +30,7 @@ export class OuterKeys {
     }
     const subjects = [...this.#outer.values()];
     const similar = similarKeysOf(subjects);
-    this.#index = new KeyIndex(subjects, ({ forms }) => forms.exact, options);
+    this.#index = new KeyIndex(subjects, ({ forms }) => namesOf(forms), options);
     this.#changedKeys = new ChangedKeys(subjects, similar, options);
     this.#otherColumns = new OtherColumns(this.#index, similar, options);
     this.#mentions = new Mentions(subjects, similar);

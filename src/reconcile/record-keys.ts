@@ -24,11 +24,16 @@ const RANDOM = /[\da-f]{8}(-?[\da-f]{4}){3}-?[\da-f]{12}/i;
 /** Any amount, date or count may be such a key by chance. */
 export const SHORT_NUMBER = /^\d{1,6}$/;
 
+/** The usual limits of a payment's reference: 18 characters for Bacs and Faster Payments, and 35 for SEPA. */
+const REFERENCE_LENGTHS = [18, 35];
+
 const NONE: readonly never[] = [];
 
 export interface Forms {
   /** A cell with one of these is about the record. */
   readonly exact: readonly string[];
+  /** So is one with the start of its downstream key, at the length of a bank's reference. */
+  readonly references: readonly string[];
   /** A short `Idempotency-Key` without its scope, which another client may have used too. */
   readonly bare: string | undefined;
 }
@@ -39,12 +44,24 @@ const known = new WeakMap<Address, Forms & { readonly part: string | undefined }
 export function formsOf(address: Address, part: string | undefined): Forms {
   const before = known.get(address);
   if (before !== undefined && before.part === part) return before;
-  const bare = SCOPED.exec(address.key)?.[1];
-  const exact = [address.key, downstreamKeyOf(address, part)];
-  const isRandom = bare !== undefined && RANDOM.test(bare);
-  const forms = isRandom ? { exact: [...exact, bare], bare: undefined, part } : { exact, bare, part };
+  const forms = { ...newFormsOf(address, part), part };
   known.set(address, forms);
   return forms;
+}
+
+/** For a record that is compared only once. */
+export function newFormsOf(address: Address, part: string | undefined): Forms {
+  const bare = SCOPED.exec(address.key)?.[1];
+  const downstream = downstreamKeyOf(address, part);
+  const references = REFERENCE_LENGTHS.map((length) => downstream.slice(0, length));
+  const exact = [address.key, downstream];
+  const isRandom = bare !== undefined && RANDOM.test(bare);
+  return isRandom ? { exact: [...exact, bare], references, bare: undefined } : { exact, references, bare };
+}
+
+/** The texts that match the record. */
+export function namesOf({ exact, references }: Forms): readonly string[] {
+  return [...exact, ...references];
 }
 
 export function keysOf({ exact, bare }: Forms): readonly string[] {
@@ -121,9 +138,9 @@ const LOOSER: readonly KeyOptions[] = [
 ];
 
 /** The fewest options to add so that a key column with this cell would name the record; undefined if none does. */
-export function optionsToMatch(cell: string, { exact }: Forms, given: KeyOptions): KeyOptions | undefined {
+export function optionsToMatch(cell: string, forms: Forms, given: KeyOptions): KeyOptions | undefined {
   if (cell.length > HINTED_MAX) return undefined;
-  return LOOSER.find((added) => new KeyIndex([exact], (keys) => keys, { ...given, ...added }).match(cell).items.length);
+  return LOOSER.find((added) => new KeyIndex([forms], namesOf, { ...given, ...added }).match(cell).items.length);
 }
 
 /** The command line options that stand for these. */

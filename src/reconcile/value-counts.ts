@@ -12,7 +12,7 @@ const VALUE_LENGTH_MAX = 200;
 export interface ValueCount {
   readonly value: string;
   readonly rows: number;
-  /** Number of unknown records that have such a row. */
+  /** Number of records that have such a row. `reconcile` counts only unknown ones. */
   readonly records: number;
   /** What the conditions say about this value. */
   readonly meaning: Meaning;
@@ -43,10 +43,10 @@ interface Column {
   last?: Tally | undefined;
 }
 
-interface Counted {
+export interface Counted {
   /** Its position among the records. */
   readonly number: number;
-  readonly record: { readonly state: string };
+  readonly isCounted: boolean;
 }
 
 export class ValueCounts {
@@ -71,8 +71,8 @@ export class ValueCounts {
         const tally = column.hasMore ? undefined : tallyOf(column, cells[index] ?? "");
         if (tally === undefined) continue;
         tally.rows++;
-        for (const { number, record } of this.#visits.of(records, tally)) {
-          if (record.state === "UNKNOWN") this.#addRecord(tally, number);
+        for (const { number, isCounted } of this.#visits.of(records, tally)) {
+          if (isCounted) this.#addRecord(tally, number);
         }
       }
     };

@@ -2,6 +2,8 @@
 
 import { shellWord } from "../../../base/shell-word.ts";
 import type { KeyHint } from "../../../reconcile/changed-keys.ts";
+import type { Conditions } from "../../../reconcile/conditions.ts";
+import type { ReadExport } from "../../../reconcile/export-reader.ts";
 import type { ReconcileOptions, Reconciliation } from "../../../reconcile/reconcile.ts";
 import { flagsOf } from "../../../reconcile/record-keys.ts";
 import type { ColumnValues } from "../../../reconcile/value-counts.ts";
@@ -9,16 +11,9 @@ import type { ColumnValues } from "../../../reconcile/value-counts.ts";
 const ALTERNATIVES_MAX = 3;
 
 export function adviceLines(result: Reconciliation, options: ReconcileOptions): string[] {
-  const { undecided, missing, hasUnknownColumns, unnamedStatuses, keyHints } = result;
-  const word = undecided.length > 0 ? unnamedValue(result) : undefined;
-  const meanings = [
-    word !== undefined &&
-      `Say what each value means, as in --where ${word} if it happened, or --failed-where ${word} if not.`,
-    hasUnknownColumns && "If no column without a condition is a status, add --all-succeeded.",
-  ];
+  const { undecided, missing, unnamedStatuses, keyHints } = result;
   return [
-    // After a first condition, the remaining columns are more likely names and descriptions.
-    ...(options.where?.length ? meanings.toReversed() : meanings),
+    ...meaningLines(result, options, undecided.length > 0),
     ...unnamedStatuses.map(choiceLine),
     ...keyHints.slice(0, ALTERNATIVES_MAX).map(keyLine),
     missing.length > 0 &&
@@ -28,8 +23,19 @@ export function adviceLines(result: Reconciliation, options: ReconcileOptions): 
   ].filter((line) => typeof line === "string");
 }
 
+export function meaningLines(result: ReadExport, { where }: Conditions, hasUndecided: boolean): string[] {
+  const word = hasUndecided ? unnamedValue(result) : undefined;
+  const lines = [
+    word !== undefined &&
+      `Say what each value means, as in --where ${word} if it happened, or --failed-where ${word} if not.`,
+    result.hasUnknownColumns && "If no column without a condition is a status, add --all-succeeded.",
+  ].filter((line) => line !== false);
+  // After a first condition, the remaining columns are more likely names and descriptions.
+  return where?.length ? lines.toReversed() : lines;
+}
+
 /** A value without a meaning, as `column=value`, from the column that is most likely a status. */
-function unnamedValue({ statuses, knownStatuses }: Reconciliation): string | undefined {
+function unnamedValue({ statuses, knownStatuses }: ReadExport): string | undefined {
   const guessed = statuses.filter(mayTellRowsApart);
   return [...knownStatuses, ...guessed.toSorted((a, b) => a.values.length - b.values.length)]
     .filter(({ hasMore }) => !hasMore)

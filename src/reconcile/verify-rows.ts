@@ -1,0 +1,156 @@
+/** Sorts the rows of a statement by the record that they name. */
+import { CsvError } from "../csv/read.ts";
+import { foldedValue } from "./conditions.ts";
+import { digitsLost, namedNote, type Place, unexplainedNote } from "./evidence.ts";
+import { cutOff, ExportReader } from "./export-reader.ts";
+import type { Cell, Columns, ExportRow, ExportRows } from "./export-rows.ts";
+import { detached, type ExportFile } from "./files.ts";
+import type { FileStart } from "./mentions.ts";
+import { append, KeyIndex, type KeyOptions, namesOf, newFormsOf, SHORT_NUMBER } from "./record-keys.ts";
+import { isErrorValue, isScientific, unwrapped } from "./spreadsheet.ts";
+import type { History } from "./verify-records.ts";
+import type { RowCounts } from "./verify-verdict.ts";
+
+/** Limits the memory. So many rows without a record are a mistake in the options. */
+const STRAY_ROWS_MAX = 100_000;
+const CELL_SHOWN_MAX = 512;
+
+export interface Row {
+  /** Such as `row 7`. */
+  readonly place: string;
+  readonly meaning: keyof RowCounts;
+  /** Why it is undecided. */
+  readonly note?: string;
+  /** Empty cells, which make it undecided if their columns turn out to be statuses. */
+  readonly empty?: readonly Cell[];
+}
+
+export interface Subject extends History {
+  readonly number: number;
+  readonly isCounted: true;
+  readonly rows: Row[];
+}
+
+export class StatementRows {
+  readonly reader: ExportReader;
+  readonly subjects: readonly Subject[];
+  /** By their key cell: the rows that name no record. */
+  readonly strays = new Map<string, Row[]>();
+  /** The rows that have no key, name several records, or were not read as rows. */
+  readonly loose: (Row & { readonly key: string })[] = [];
+  hasMatch = false;
+  /** Another column that names a record. It is only searched until the key column does. */
+  otherColumn: string | undefined;
+  readonly #index: KeyIndex<Subject>;
+  readonly #options: Columns;
+  #strayRows = 0;
+
+  constructor(histories: readonly History[], options: Columns & KeyOptions, hasSeveralFiles: boolean) {
+    this.#options = options;
+    this.reader = new ExportReader(options, histories.length, hasSeveralFiles);
+    this.subjects = histories.map(({ address, known }, number) => ({
+      address,
+      known,
+      number,
+      isCounted: true,
+      rows: [],
+    }));
+    this.#index = new KeyIndex(this.subjects, ({ address }) => namesOf(newFormsOf(address, options.part)), options);
+  }
+
+  /** @throws {CsvError} */
+  read(file: ExportFile, signal: AbortSignal | undefined): Promise<void> {
+    return this.reader.read(file, (rows, start) => {
+      for (const [at, line] of start.skipped.slice(0, -1).entries()) {
+        this.#addHidden(line, rows, start, this.reader.placeOf(file.name, at + 1), "is above the header");
+      }
+      return (row, place) => {
+        signal?.throwIfAborted();
+        for (const cell of row.cells) {
+          const lineEnd = cell.indexOf("\n");
+          if (lineEnd >= 0) this.#addHidden(cell.slice(lineEnd), rows, start, place, "has a cell with several lines");
+        }
+        return this.#add(row, rows, place);
+      };
+    });
+  }
+
+  /** After the last file. */
+  settled(row: Row): Row {
+    const cell = row.empty?.find((one) => this.reader.counts(one));
+    if (cell === undefined) return row;
+    return { place: row.place, meaning: "undecided", note: unexplainedNote(cell, { text: row.place }) };
+  }
+
+  #add(row: ExportRow, rows: ExportRows, place: Place): readonly Subject[] {
+    const { key, items } = this.#index.match(row.key);
+    const hasKey = items.length > 0 || (key !== "" && !isErrorValue(key));
+    // A footer, such as "Total".
+    if (items.length === 0 && row.cells.length === 1 && rows.header.length > 1) return [];
+    if (row.isCutOff) throw cutOff(place);
+    if (items.length === 0 && isScientific(key)) throw digitsLost(place.row, "key", key);
+    this.hasMatch ||= items.length > 0;
+    if (!this.hasMatch) this.otherColumn ??= rows.header.find((_, at) => this.#isKey(row.cells[at] ?? ""));
+    const isTotal = !hasKey && row.meaning === "undecided" && rows.namedCells(row).every(({ value }) => value === "");
+    if (row.meaning !== "started" && !isTotal) {
+      const read = this.#rowOf(row, rows, place);
+      const [subject, another] = items;
+      const cell = () => detached(unwrapped(row.key).slice(0, CELL_SHOWN_MAX));
+      if (another !== undefined) {
+        const note = `the key matches ${items.length} records`;
+        this.#addLoose({ key: cell(), place: place.text, meaning: "undecided", note });
+      }
+      if (subject !== undefined && another === undefined) subject.rows.push(read);
+      else if (!hasKey) this.#addLoose({ ...read, key: "" });
+      else if (subject === undefined) {
+        this.#countStray();
+        append(this.strays, cell(), read);
+      }
+    }
+    return items;
+  }
+
+  #rowOf(row: ExportRow, rows: ExportRows, place: Place): Row {
+    const unexplained = rows.unexplainedCells(row);
+    this.reader.addUnexplained(unexplained);
+    const mayBeHarmless = rows.isUnsure && row.meaning === "happened";
+    const against = mayBeHarmless ? unexplained.find(({ value }) => value !== "") : unexplained[0];
+    if (against !== undefined)
+      return { place: place.text, meaning: "undecided", note: unexplainedNote(against, place) };
+    if (row.meaning === "happened" || row.meaning === "failed") {
+      return { place: place.text, meaning: row.meaning, ...(unexplained.length > 0 && { empty: unexplained }) };
+    }
+    return { place: place.text, meaning: "undecided", note: namedNote(rows, row, place) };
+  }
+
+  /** A wrong header row or a stray quotation mark hides rows, and one of them may be a payment without a record. */
+  #addHidden(text: string, rows: ExportRows, { separator }: FileStart, place: Place, why: string): void {
+    const isStatus = (cell: string) => this.reader.named.some(({ happened }) => happened.has(foldedValue(cell)));
+    const isRow = (cells: readonly string[]) =>
+      (cells.length > 1 && cells.some((cell) => this.#isKey(cell))) ||
+      (cells.filter(Boolean).length >= rows.header.length && cells.some(isStatus));
+    if (!text.split("\n").some((line) => isRow(line.replaceAll('"', "").split(separator)))) return;
+    const note = `${place.text} ${why}, and may hide a payment. Check the header row and the quotation marks`;
+    this.#addLoose({ key: "", place: place.text, meaning: "undecided", note });
+  }
+
+  #isKey(cell: string): boolean {
+    return !SHORT_NUMBER.test(cell) && this.#index.match(cell).items.length > 0;
+  }
+
+  #addLoose(row: Row & { readonly key: string }): void {
+    this.#countStray();
+    this.loose.push(row);
+  }
+
+  #countStray(): void {
+    if (++this.#strayRows <= STRAY_ROWS_MAX) return;
+    throw new CsvError(`over 100,000 rows name no single record. ${this.keyAdvice()}`);
+  }
+
+  keyAdvice(): string {
+    const { otherColumn, hasMatch } = this;
+    if (otherColumn !== undefined && !hasMatch) return `The column "${otherColumn}" has keys: pass it as --key-column`;
+    return `Check that "${this.#options.keyColumn}" has your keys, and check --part, --key-in-text and the period`;
+  }
+}
