@@ -193,6 +193,10 @@ function callRows(): Row[] {
     fixed("LeaseService: `resource`", limit("RESOURCE_BYTES_MAX")),
     adjustable("LeaseService: `ttl_ms`", { ...ttl, value: `${limit("LEASE_MS_MIN")} to ${ttl.value}` }),
     fixed("KeepAlive: `every_ms`", limit("KEEP_ALIVE_EVERY_MS_MAX")),
+    fixed(
+      "Namespaces to which one sidecar applies `ONCEWARD_JOURNAL`",
+      `${limit("JOURNAL_NAMESPACES_MAX")}; name others in the settings file`,
+    ),
     fixed("`page_size` of a list", `${limit("PAGE_SIZE_MAX")}; 0 means ${limit("PAGE_SIZE_DEFAULT")}`),
     fixed("ListRecords: `more_parent_keys`", limit("PARENT_KEYS_MAX")),
     fixed("ListRecords and GroupRecords: `states`", limit("STATES_MAX")),

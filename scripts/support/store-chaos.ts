@@ -15,6 +15,7 @@ Runs effects and inbox events through two sidecars while their store fails. Each
 On sentinel-spare it has two, and the only fault is SENTINEL FAILOVER, which is a race: use an idle machine.
 With replicas:1 no acknowledged write may be lost, and with none every loss must be reported. An effect may only start
 again with a higher token, other lanes must keep serving, and service must resume within 5 s of a repair.
+Every result must have one row in the journal, and a lost one must lie in a hole.
 On postgres, three sidecars also race on the same keys, streams and queues, and replicas:1 means a synchronous replica.
 With --released, the first sidecar is the latest release, as during a rolling upgrade.
 Without options it runs all stores at both levels. TEST_REDIS and TEST_POSTGRES select the server. The faults are:

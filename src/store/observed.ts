@@ -42,6 +42,7 @@ export function observedStore(store: IdempotencyStore, observers: Observers): Id
     indexes: store.indexes,
     formats: store.formats,
     list: (query) => store.list(query),
+    lastTokenAt: () => store.lastTokenAt(),
     census: (query) => store.census(query),
     watch: (at, wake) => store.watch(at, wake),
     shardOf: (at) => store.shardOf(at),

@@ -22,6 +22,7 @@ const SPECIFIED: Readonly<Record<Role, Readonly<Record<string, readonly string[]
       "GroupRecords",
       "FindRecords",
       "ListNamespaces",
+      "ListOutcomes",
       "GetServerInfo",
       "GetStats",
       "GetActivity",

@@ -12,6 +12,7 @@ import { eraseCases } from "./erase.cases.ts";
 import { forgetCases } from "./forget.cases.ts";
 import type { Harness, OpenHarness } from "./harness.ts";
 import { historyCases } from "./history.cases.ts";
+import { journalCases } from "./journal.cases.ts";
 import { lackingCases } from "./lacking.cases.ts";
 import { lapseCases } from "./lapse.cases.ts";
 import { lifecycleRowCases } from "./lifecycle-rows.cases.ts";
@@ -76,6 +77,7 @@ export function decisionCases(on: () => Harness): void {
   resolveCases(on);
   forgetCases(on);
   eraseCases(on);
+  journalCases(on);
   retentionCases(on);
   unresolvedCases(on);
   clockCases(on);

@@ -2,7 +2,9 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { beforeAll, describe, expect, it } from "vitest";
+import { openOnceward } from "../../clients/typescript/src/index.ts";
 import { sleep } from "../../src/base/wait.ts";
+import { JOURNAL, keysIn } from "../journal/lab.ts";
 import { untilReady } from "../support/ready.ts";
 import { AOF_ALWAYS, RedisServer } from "../support/redis-server.ts";
 import { type RunningSidecar, startProcess, startReadyProcess } from "../support/sidecar.ts";
@@ -31,7 +33,7 @@ const SIDECAR_ON_EMBEDDED: Victim = {
   keepsHalves: false,
   async crash(load, check) {
     const directory = mkdtempSync(join(tmpdir(), "onceward-crash-"));
-    const env = { ONCEWARD_STORE: `embedded:${directory}` };
+    const env = { ONCEWARD_STORE: `embedded:${directory}`, ...JOURNAL };
     for (const round of LOAD_MS.keys()) {
       const sidecar = await startProcess(env);
       await load(sidecar, round, () => {
@@ -51,7 +53,7 @@ const REDIS_WITH_AOF: Victim = {
   keepsHalves: true,
   async crash(load, check) {
     const redis = await RedisServer.start({ args: AOF_ALWAYS });
-    const sidecar = await startReadyProcess({ ONCEWARD_STORE: redis.url() });
+    const sidecar = await startReadyProcess({ ONCEWARD_STORE: redis.url(), ...JOURNAL });
     for (const round of LOAD_MS.keys()) {
       await load(sidecar, round, () => redis.kill());
       await redis.restart();
@@ -68,6 +70,7 @@ describe.each([SIDECAR_ON_EMBEDDED, REDIS_WITH_AOF])("after $name was killed und
   const fresh = new Told();
   let answers: Awaited<ReturnType<typeof beginAgain>>;
   let highestBefore = 0n;
+  let journaled: string[] = [];
   const standings = new Map<string, Standing>();
 
   beforeAll(async () => {
@@ -90,6 +93,9 @@ describe.each([SIDECAR_ON_EMBEDDED, REDIS_WITH_AOF])("after $name was killed und
     await crash(load, async ({ ready }) => {
       highestBefore = told.highest();
       answers = await beginAgain(ready.listen, told);
+      const client = openOnceward({ address: ready.listen });
+      journaled = await keysIn({ call: client.call.bind(client) }, { keyContains: "-caller-" });
+      client.close();
       for (const stream of told.committed.keys()) standings.set(stream, await standingOf(ready.listen, stream));
       const one = new AbortController();
       const caller = runCaller(ready.listen, "after", fresh, one.signal);
@@ -109,6 +115,14 @@ describe.each([SIDECAR_ON_EMBEDDED, REDIS_WITH_AOF])("after $name was killed und
       expect(answers.get(key), key).toMatchObject({ outcome: "REPLAY" });
       expect(String(answers.get(key)?.record?.result?.body), key).toBe(body);
     }
+  });
+
+  it("has a journal row for exactly the finished records, also those whose reply was lost", () => {
+    const finished = [...answers].filter(([, { outcome }]) => outcome === "REPLAY").map(([key]) => key);
+    // The row is the first half of a Complete.
+    const whole = keepsHalves ? journaled.filter((key) => answers.get(key)?.outcome !== "IN_PROGRESS") : journaled;
+    expect(whole.sort()).toEqual(finished.sort());
+    expect(journaled.length - whole.length).toBeLessThanOrEqual(LOAD_MS.length);
   });
 
   it("still knows every attempt that was handed out", () => {

@@ -68,6 +68,7 @@ export function openClient(address: string, credentials = grpc.credentials.creat
     forceRelease: unary(leases, leases.forceRelease),
     checkFence: unary(leases, leases.checkFence),
     listRecords: unary(admin, admin.listRecords),
+    listOutcomes: unary(admin, admin.listOutcomes),
     resolve: unary(admin, admin.resolve),
     forget: unary(admin, admin.forget),
     upgrade: unary(admin, admin.upgrade),

@@ -166,6 +166,8 @@ const complete = fc.record({
     jitter: fc.double({ min: 0, max: 1, maxExcluded: true, noNaN: true }),
     retentionMs: retentionOrDefault,
     retention,
+    lookedUp: fc.constantFrom(false, false, true),
+    journal: fc.boolean(),
   }),
 });
 
@@ -190,11 +192,15 @@ const release = fc.record({ call: fc.constant("release" as const), token, parts:
 const resolve = fc.record({
   call: fc.constant("resolve" as const),
   token: fc.option(token, { nil: undefined }),
-  parts: fc.record({
-    resolution: fc.constantFrom("retry" as const, "retry" as const, "succeeded" as const, "failed" as const),
-    result: results,
-    retention,
-  }),
+  parts: fc
+    .record({
+      resolution: fc.constantFrom("retry" as const, "retry" as const, "succeeded" as const, "failed" as const),
+      result: results,
+      retention,
+      amends: fc.boolean(),
+      journal: fc.boolean(),
+    })
+    .map((parts) => ({ ...parts, amends: parts.amends && parts.resolution !== "retry" })),
 });
 
 const forget = fc.record({

@@ -1,4 +1,5 @@
 /** Plays one history on several stores at once and gives back what each answered, in wrappings that compare. */
+
 import { durationMs, epochMs } from "../../src/base/units.ts";
 import { locationOf, type RecordAddress } from "../../src/domain/address.ts";
 import { isFinished, type RecordAsOf, resultAt, type StoredRecord } from "../../src/domain/record.ts";
@@ -14,6 +15,7 @@ import {
   type StreamChoice,
   type TokenChoice,
 } from "./history.ts";
+import { journalRows } from "./journal-rows.ts";
 import { plain } from "./plain.ts";
 import type { ReferenceHarness } from "./reference-store.ts";
 
@@ -169,7 +171,10 @@ class Player {
       case "step":
         return this.#advance(this.#stepMs(event.step, at));
       case "list":
-        return this.#each((harness) => this.#list(harness, event));
+        return this.#each(async (harness) => ({
+          listed: await this.#list(harness, event),
+          journal: await journalRows(harness.store, this.#scope.namespace),
+        }));
     }
   }
 

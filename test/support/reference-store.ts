@@ -1,4 +1,4 @@
-import { type EpochUs, epochUs, fencingToken, toEpochMs } from "../../src/base/units.ts";
+import { type EpochUs, epochMs, epochUs, fencingToken, toEpochMs } from "../../src/base/units.ts";
 import { locationOf, type RecordAddress, type StreamAddress, streamLocationOf } from "../../src/domain/address.ts";
 import { type Loss, withLoss } from "../../src/domain/loss.ts";
 import { isFinished, isPresent, type StoredRecord } from "../../src/domain/record.ts";
@@ -52,6 +52,10 @@ class ReferenceStore extends TransitionStore implements IdempotencyStore {
   constructor(deps: { readonly nowUs: () => EpochUs }) {
     super();
     this.#nowUs = deps.nowUs;
+  }
+
+  async lastTokenAt() {
+    return epochMs(Number(this.#lastToken / 1000n));
   }
 
   shardOf(): string {
@@ -126,11 +130,15 @@ class ReferenceStore extends TransitionStore implements IdempotencyStore {
     const before = this.#entries.get(id);
     const streamContext = streamId && { recordId: id, stream: this.#streams.get(streamId) };
     const moment = { ...this.#moment(), ...(streamContext && { streamContext }) };
-    const { outcome, write, lastToken, stream, duplicate, audit } = decide(
+    const { outcome, write, lastToken, stream, duplicate, audit, journal } = decide(
       reducedIfDue(before?.record, toEpochMs(moment.nowUs)),
       moment,
     );
     if (audit !== undefined) void this.indexes.audit(0, audit);
+    if (journal !== undefined) {
+      const { index, row } = journal;
+      void this.indexes.add(index, 0, { row, replaces: row, same: row, rowsMax: Infinity });
+    }
     if (lastToken !== undefined) this.#lastToken = lastToken;
     if (stream !== undefined && streamId !== undefined) this.#streams.set(streamId, stream);
     const left = write ?? before?.record;

@@ -151,7 +151,8 @@ function remoteSteps(send: Send): Steps {
     async finish(change) {
       let before: Stored[] = [];
       for (let tries = 0; tries < LOSSES_TRIES_MAX; tries++) {
-        const losses = writeLosses(change(readLosses(String(before[0] ?? ""))));
+        // The first try only reads: no stored value equals an absent one.
+        const losses = writeLosses(tries === 0 ? [] : change(readLosses(String(before[0] ?? ""))));
         const { results, values } = await send({ step: "SET_LOSSES", losses, before });
         if (results[0]) return;
         before = values;

@@ -66,7 +66,9 @@ export async function printPages<Item extends object>(
         held = [];
         isFirst = false;
       }
-      if (pageToken !== "" && taken.length < PAGE_SIZE_MAX) progress.show(() => `searching, ${count} found so far`);
+      // Rows that scroll by on a terminal show progress themselves.
+      const isQuiet = taken.length < PAGE_SIZE_MAX || !process.stdout.isTTY;
+      if (pageToken !== "" && isQuiet) progress.show(() => `searching, ${count} found so far`);
     } while (pageToken !== "");
   } finally {
     progress.clear();

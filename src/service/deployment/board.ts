@@ -8,7 +8,7 @@
 import * as z from "zod";
 import type { Clock } from "../../base/clock.ts";
 import { sha256 } from "../../base/sha256.ts";
-import { AFTER_ALL, FIRST_SLOT, type IndexStore, SIDECAR_INDEX } from "../../store/indexes/port.ts";
+import { AFTER_ALL, FIRST_SLOT, type IndexStore, REMOVED_ROWS_MAX, SIDECAR_INDEX } from "../../store/indexes/port.ts";
 
 /** How often a sidecar renews its notes, ms. */
 export const RENEW_MS = 60_000;
@@ -27,8 +27,6 @@ const DELETE_MS = 15 * RENEW_MS;
  */
 const COPIES = [0, 1, 2];
 const ROWS_MAX = 20_000;
-/** The limit of {@link IndexStore.remove}. */
-const REMOVED_MAX = 200;
 const DIGEST_LENGTH = 12;
 
 const NOTE = z.object({
@@ -106,7 +104,7 @@ export class Board {
    * at its next comparison.
    */
   async withdraw(isWithdrawn: (subject: string) => boolean): Promise<void> {
-    const own = [...this.#written].filter(([subject]) => isWithdrawn(subject)).slice(0, REMOVED_MAX);
+    const own = [...this.#written].filter(([subject]) => isWithdrawn(subject)).slice(0, REMOVED_ROWS_MAX);
     await this.#remove(own.map(([, row]) => row));
     for (const [subject] of own) this.#written.delete(subject);
   }
@@ -116,8 +114,8 @@ export class Board {
    * is killed leaves such rows behind.
    */
   async sweep(): Promise<void> {
-    const rows = await this.#indexes.read(SIDECAR_INDEX, this.#part, { after: this.#sweptTo, limit: REMOVED_MAX });
-    this.#sweptTo = rows[REMOVED_MAX - 1] ?? "";
+    const rows = await this.#indexes.read(SIDECAR_INDEX, this.#part, { after: this.#sweptTo, limit: REMOVED_ROWS_MAX });
+    this.#sweptTo = rows[REMOVED_ROWS_MAX - 1] ?? "";
     await this.#remove(rows.filter((row) => this.#ageOf(noteIn(row) ?? { at: 0 }) >= DELETE_MS));
   }
 

@@ -4,7 +4,7 @@
  */
 import type { Clock } from "../../base/clock.ts";
 import type { IndexStore } from "../../store/indexes/port.ts";
-import { type Author, Board, NOTE_LIFE_MS, RENEW_MS } from "./board.ts";
+import { type Author, Board, NOTE_LIFE_MS, type Note, RENEW_MS } from "./board.ts";
 import { type Claim, contentOf, namespaceSubject, setsUnfinishedRetention, WHOLE_STORE } from "./claims.ts";
 import { differences } from "./differences.ts";
 import type { Finding } from "./finding.ts";
@@ -27,10 +27,14 @@ interface PeersDeps {
   readonly claims: () => readonly Claim[];
 }
 
+/** The notes of the running sidecars that use the namespace. */
+export function readNamespaceNotes(indexes: IndexStore, clock: Clock, namespace: string): Promise<Note[]> {
+  return new Board(indexes, clock, { id: "", name: "" }).read(namespaceSubject(namespace));
+}
+
 /** True if a running sidecar that uses the namespace sets its `unfinished_retention`. */
 export async function peersExpireHolds(indexes: IndexStore, clock: Clock, namespace: string): Promise<boolean> {
-  const reader = new Board(indexes, clock, { id: "", name: "" });
-  return (await reader.read(namespaceSubject(namespace))).some(setsUnfinishedRetention);
+  return (await readNamespaceNotes(indexes, clock, namespace)).some(setsUnfinishedRetention);
 }
 
 export class Peers {

@@ -10,6 +10,8 @@ import { readRecord } from "./records.ts";
 const SAMPLE_RECORDS = 10_000;
 /** The key, its expiry and its share of Redis' tables. */
 const REDIS_BYTES_PER_KEY = 130;
+/** With a short operation and key. */
+const JOURNAL_ROW_BYTES = 70;
 /** A copy takes about this many times as long as reading alone. */
 const COPY_TO_READ = 2.5;
 
@@ -37,8 +39,9 @@ export async function estimate(source: CopySource, survey: Survey): Promise<Esti
   }
   // Streams count like records, and an event like two: its head and its first chunk.
   const scale = (survey.records + survey.streams) / Math.max(1, sample.records);
-  const bytes = Math.round(sample.bytes * scale) + survey.inboxBytes;
-  const redisBytes = bytes + Math.round(sample.keys * scale + 2 * survey.events) * REDIS_BYTES_PER_KEY;
+  const bytes = Math.round(sample.bytes * scale) + survey.inboxBytes + survey.journalRows * JOURNAL_ROW_BYTES;
+  const keys = Math.round(sample.keys * scale + 2 * survey.events) + survey.journalRows;
+  const redisBytes = bytes + keys * REDIS_BYTES_PER_KEY;
   const readMs = (sample.ms * bytes) / Math.max(1, sample.bytes);
   return { ...survey, bytes, redisBytes, durationMs: Math.round(readMs * COPY_TO_READ) };
 }

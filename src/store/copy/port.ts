@@ -19,6 +19,8 @@ export class CopyTakenOver extends CopyError {}
 /** What a source holds. */
 export interface Survey extends Counts {
   inboxBytes: number;
+  /** 0 if the source cannot count them. */
+  journalRows: number;
   /** Records that do not say whether they had a stream, and when the last of them expires, ms. */
   readonly unplaced: { count: number; lastExpiry: number };
 }
@@ -85,6 +87,8 @@ export interface CopySource extends Origin {
   start(mark: SourceMark): Promise<void>;
   /** Streams, then records. @param position of an earlier page; empty to start at the beginning */
   readRecords(position: string): AsyncIterable<Page>;
+  /** The rows of all journals. */
+  readJournal(): AsyncIterable<Page>;
   /** What has changed since it was read. A page counts as copied when the next one is requested. */
   readChanges(): AsyncIterable<Page>;
   /** Stops all sidecars from using the source. */
@@ -105,6 +109,8 @@ export interface TargetMark {
   readonly format: StoreFormat;
   readonly position: string;
   readonly counts: Counts;
+  /** The source's journal has been read once, so only its changes remain. */
+  readonly hasJournal?: boolean;
   /** The data must be deleted before the target is used again. */
   readonly isAborted: boolean;
   /** An earlier run may have opened the target, which has lost that, and with it all writes since. */
@@ -207,7 +213,7 @@ export interface MergeTarget extends Pick<CopyTarget, "name" | "needsSlots" | "c
 }
 
 export function emptySurvey(): Survey {
-  return { records: 0, streams: 0, events: 0, inboxBytes: 0, unplaced: { count: 0, lastExpiry: 0 } };
+  return { records: 0, streams: 0, events: 0, inboxBytes: 0, journalRows: 0, unplaced: { count: 0, lastExpiry: 0 } };
 }
 
 /** The copy starts again, because it would otherwise put ciphertext into a store or backup of a lower format. */

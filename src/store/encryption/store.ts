@@ -68,6 +68,7 @@ export function encryptedStore(
     sequences: store.sequences,
     indexes: store.indexes,
     formats: store.formats,
+    lastTokenAt: () => store.lastTokenAt(),
     census: (query) => store.census(query),
     watch: (at, wake) => store.watch(at, wake),
     shardOf: (at) => store.shardOf(at),

@@ -17,21 +17,26 @@ export interface MergedPage {
 
 interface MergeQuery extends Omit<RowRange, "before"> {
   readonly cursor: string;
+  /** For a reverse read: a further upper bound for some of the indexes, in ASCII. */
+  readonly before?: ReadonlyMap<IndexName, string>;
 }
 
 /** Reads a page of all parts of some indexes as one sorted list. The page may be short if one part is dense. */
 export async function readMerged(
   indexes: IndexStore,
   names: readonly IndexName[],
-  { cursor, after, reverse, limit }: MergeQuery,
+  { cursor, after, before, reverse, limit }: MergeQuery,
 ): Promise<MergedPage> {
   const from = cursor === "" ? undefined : parseCursor(cursor);
-  const bounds = reverse ? { after, before: from } : { after: from === undefined ? after : from + AFTER_ALL };
+  const boundsOf = (name: IndexName) =>
+    reverse
+      ? { after, before: [from, before?.get(name)].sort()[0] } // undefined sorts last
+      : { after: from === undefined ? after : from + AFTER_ALL };
   const share = Math.min(limit + 1, Math.ceil((2 * limit) / indexes.parts) + SPARE_ROWS);
   const lists = await Promise.all(
     names.flatMap((name) =>
       Array.from({ length: indexes.parts }, async (_, part) => {
-        const rows = await indexes.read(name, part, { ...bounds, reverse, limit: share });
+        const rows = await indexes.read(name, part, { ...boundsOf(name), reverse, limit: share });
         return rows.map((row, n) => ({ part, row, mayContinue: n === share - 1 }));
       }),
     ),

@@ -5,6 +5,7 @@ import {
   AFTER_ALL,
   type IndexName,
   type IndexStore,
+  JOURNAL_WATCHES,
   type NewRow,
   type RowRange,
   SIDECAR_INDEX,
@@ -115,6 +116,7 @@ export class PostgresIndexes implements IndexStore {
   }
 
   #write<Result>(name: IndexName, work: (query: Query) => Promise<Result>): Promise<Result> {
-    return name === SIDECAR_INDEX ? this.#session.writeExpendable(work) : this.#session.write(work);
+    const isRenewed = name === SIDECAR_INDEX || name === JOURNAL_WATCHES;
+    return isRenewed ? this.#session.writeExpendable(work) : this.#session.write(work);
   }
 }

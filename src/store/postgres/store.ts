@@ -1,4 +1,5 @@
 import { monotonicMs } from "../../base/clock.ts";
+import { type EpochMs, epochMs } from "../../base/units.ts";
 import { runEvery } from "../../base/wait.ts";
 import { locationOf, type RecordAddress, type StreamAddress } from "../../domain/address.ts";
 import type { LazyInbox } from "../inbox/access.ts";
@@ -21,7 +22,7 @@ import { PostgresFormats } from "./formats.ts";
 import { PostgresIndexes } from "./index-rows.ts";
 import { LargeBodies } from "./large-bodies.ts";
 import { countUnfinished, listUnfinished } from "./list.ts";
-import { mayHaveLeases, withLossAccepted } from "./meta.ts";
+import { mayHaveLeases, readWriters, withLossAccepted } from "./meta.ts";
 import { dropSamples } from "./samples.ts";
 import type { Session } from "./session.ts";
 import { StatusReporter } from "./status.ts";
@@ -93,6 +94,11 @@ export class PostgresStore extends TransitionStore implements IdempotencyStore {
 
   list(query: ListQuery): Promise<ListPage> {
     return listUnfinished(this.#session, query);
+  }
+
+  async lastTokenAt(): Promise<EpochMs> {
+    const { token } = await readWriters((sql, values) => this.#session.read(sql, values));
+    return epochMs(Math.floor(token / 1000));
   }
 
   census(query: CensusQuery): Promise<CensusPage> {

@@ -7,7 +7,7 @@ import { packOrdering } from "../format/sections.ts";
 import { unpackStream } from "../format/stream.ts";
 import { describeSlot, type SequenceStore } from "../port.ts";
 import type { Argument } from "../redis-client/encoded.ts";
-import { type AuditCall, auditCall } from "./indexes.ts";
+import { auditCall, type RowCall } from "./indexes.ts";
 import {
   outcomeIn,
   type ReplySource,
@@ -81,7 +81,7 @@ export class RedisSequences implements SequenceStore {
     script: "advance" | "reset" | "stream-status",
     at: StreamAddress,
     args: Argument[],
-    extraKeys: AuditCall["keys"] = () => [],
+    extraKeys: RowCall["keys"] = () => [],
   ): Promise<StreamReply> {
     const location = streamLocationOf(at);
     const shard = this.#shards.shardOf(location.slot);

@@ -2,10 +2,11 @@
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { keyOf } from "../system/campaign.ts";
+import { EXIT_CODE } from "../../../src/base/exit-code.ts";
 import { PATHS, type Path } from "../system/check.ts";
 import { PROXY_NAMESPACE } from "../system/deployment.ts";
 import { type Installed, install } from "../system/install.ts";
+import { checkJournal, keyOf } from "../system/journal.ts";
 import { acceptLoss, loseRedis, moveToPostgres } from "./copies.ts";
 import { rotateEncryptionKey, turnOnEncryption } from "./encryption.ts";
 import type { Plant } from "./manual.ts";
@@ -86,16 +87,23 @@ export async function runOperations(options: Options): Promise<OperationsResult>
   const unfinished = await rehearsal.payments("unknown", "retryable");
   const wrongWindows = tallies.filter(({ procedure, gapWindows }) => gapWindows !== (procedure === "loss" ? 1 : 0));
   const denied = traffic.failures.filter((line) => /UNAUTHENTICATED|DENIED/i.test(line));
+  const { ledger } = await site.ledger.read();
+  const journal = await checkJournal({
+    ...{ ledger, requests: traffic.requests, namespaces: ["default", PROXY_NAMESPACE] },
+    run: (args) => site.operator.print(args.join(" "), { statuses: [EXIT_CODE.done, EXIT_CODE.no] }),
+    excuses: (why) => meetsRelease || why.includes("lost"),
+  });
+  log(journal.summary);
   return {
-    ...{ charges, unknown, tallies, decisions },
+    ...{ charges, unknown, tallies, decisions, ledger },
     requests: traffic.requests,
-    ledger: (await site.ledger.read()).ledger,
     listed: new Map(unfinished.map((record) => [keyOf(record), record.state])),
     gapWindows: await rehearsal.gapWindows(),
     audit: await site.operator.query<AuditEntry>(`audit --namespace ${PROXY_NAMESPACE}`),
     incidents: [
       ...site.members.flatMap(({ crashes }) => crashes),
       ...traffic.violations,
+      ...journal.violations,
       ...denied.map((line) => `denied: ${line}`),
       ...wrongWindows.map(
         ({ procedure, gapWindows }) => `gap windows: their number changed by ${gapWindows} in ${procedure}`,

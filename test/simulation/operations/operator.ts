@@ -49,8 +49,13 @@ export class Operator {
 
   /** Returns the JSON objects that a command prints. It is for the campaign's own checks, and changes nothing. */
   async query<Printed>(args: string, options: RunOptions = {}): Promise<Printed[]> {
-    const { stdout } = await this.#run(`onceward ${args} --json --timeout 60s`, "", options);
+    const { stdout } = await this.print(`${args} --json`, options);
     return (stdout.match(/.+/g) ?? []).map((line) => JSON.parse(line));
+  }
+
+  /** Like {@link query}, and returns the command's output as it is. */
+  print(args: string, options: RunOptions): Promise<Ended> {
+    return this.#run(`onceward ${args} --timeout 60s`, "", options);
   }
 
   /** Repeats a command that timed out, as an operator would. */

@@ -2,7 +2,7 @@
 import { writeFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { EXIT_CODE } from "../../../src/base/exit-code.ts";
-import { keyOf } from "../system/campaign.ts";
+import { keyOf } from "../system/journal.ts";
 import { type Rehearsal, SLOW_POLL_MS } from "./rehearsal.ts";
 import { editFile, reloadSettings } from "./rotations.ts";
 import { NO_DEAD_LETTERS } from "./site.ts";

@@ -94,6 +94,7 @@ export async function openSite(options: SiteOptions, cleanup: AsyncDisposableSta
     ...fixed,
     ...parseEnv(readFileSync(file("fingerprint.env"), "utf8")),
     ...next.encryption,
+    ...(next.version === "current" && { ONCEWARD_JOURNAL: "90d" }),
     ONCEWARD_STORE: stores.urls[next.store],
   });
   const sidecarProgram = (): Program => ({

@@ -4,8 +4,9 @@ import { openOnceward } from "../../../clients/typescript/src/index.ts";
 import { seeded } from "../../../src/demo/webhooks.ts";
 import { releasedClient } from "../../contract/tree.ts";
 import { eventually } from "../../support/eventually.ts";
+import { countByKey, journalViolations, type Period } from "../journal.ts";
 import { ALL_LANES, type ChaosStore, type Fault, FaultyStore, type StoreKind } from "./faults.ts";
-import type { Loss } from "./ledger.ts";
+import type { Acknowledged, Loss } from "./ledger.ts";
 import { Load } from "./load.ts";
 import { FaultyPostgres } from "./postgres.ts";
 import { Sidecars } from "./sidecars.ts";
@@ -132,7 +133,8 @@ async function injectFault({ store, sidecars, load }: World, fault: Fault, rando
   return { fault, resumedMs: Date.now() - repairedAt, failedElsewhere: elsewhere.reduce((a, b) => a + b) };
 }
 
-async function check(load: Load, { delivered, firstKilledAt }: Sidecars, durability: StoreChaosOptions["durability"]) {
+async function check(load: Load, sidecars: Sidecars, durability: StoreChaosOptions["durability"]) {
+  const { delivered, firstKilledAt } = sidecars;
   const { ledger } = load;
   await load.finish();
   await eventually(async () => (await load.backlog()) === 0, { what: "the inboxes to drain" });
@@ -157,6 +159,35 @@ async function check(load: Load, { delivered, firstKilledAt }: Sidecars, durabil
     events: ledger.events.size,
     lost: ledger.losses.length,
     gaps: gaps.length,
-    violations: [...ledger.violations, ...violations],
+    violations: [...ledger.violations, ...violations, ...(await checkJournal(load, sidecars))],
   };
+}
+
+/** A result and its row are stored and lost together, so only a result that is lost may lack its row. */
+async function checkJournal(load: Load, { isFirstReleased }: Sidecars): Promise<string[]> {
+  const { outcomes, holes } = await load.journal();
+  const { results, losses } = load.ledger;
+  const periodsOf = (...reasons: string[]) =>
+    holes
+      .filter(({ reason }) => reasons.includes(reason))
+      .map(({ from, to }) => ({ from: from ? Date.parse(from) : 0, to: to ? Date.parse(to) : Infinity }));
+  const rows = outcomes.map(({ address }) => address?.key ?? "");
+  const compare = (acknowledged: readonly Acknowledged[], excused: readonly Period[]) => {
+    const successes = acknowledged.map(({ key, sentAt, acknowledgedAt }) => ({
+      key,
+      from: sentAt,
+      to: acknowledgedAt,
+    }));
+    return journalViolations({ rows, holes: excused, successes, effects: countByKey([...results.values()]) });
+  };
+  const unwritten = periodsOf("NOT_WRITTEN");
+  const kept = compare([...results.values()], isFirstReleased ? periodsOf("NOT_STARTED", "NOT_WRITTEN") : []);
+  const lost = compare(
+    losses.filter(({ what }) => what === "result"),
+    periodsOf("LOST"),
+  );
+  const falseHoles = isFirstReleased
+    ? []
+    : unwritten.map(({ from, to }) => `a hole without cause, from ${from} to ${to}`);
+  return [...new Set([...kept, ...lost, ...falseHoles])];
 }

@@ -1,8 +1,10 @@
 /** Callers that run effects on every lane and enqueue events, retry as a client would, and fill a {@link Ledger}. */
 import { setTimeout as sleep } from "node:timers/promises";
-import { type Messages, OncewardError, type openOnceward } from "../../../clients/typescript/src/index.ts";
+import { type Messages, OncewardError, openOnceward } from "../../../clients/typescript/src/index.ts";
 import { locationOf } from "../../../src/domain/address.ts";
 import { inboxSlot } from "../../../src/store/redis/inbox/keys.ts";
+import { readJournal } from "../../journal/read.ts";
+import { eventually } from "../../support/eventually.ts";
 import { ALL_LANES } from "./faults.ts";
 import { type Acknowledged, Ledger, type ReportedGap } from "./ledger.ts";
 import { type Client, LONG_LEASE_MS, ONCE, Race, SHORT_LEASE_MS } from "./race.ts";
@@ -73,6 +75,13 @@ export class Load {
       ...new Map(infos.flatMap(({ gapWindows }) => gapWindows).map((gap) => [JSON.stringify(gap), gap])).values(),
     ];
     return windows.map(({ shard, beganAt, noticedAt }) => ({ shard, from: msOf(beganAt), to: msOf(noticedAt) }));
+  }
+
+  /** The journal of the effects, through the last sidecar, which is never the latest release. */
+  async journal(): ReturnType<typeof readJournal> {
+    const client = openOnceward({ address: this.#options.sidecars.at(-1) ?? "" });
+    const read = () => readJournal({ call: client.call.bind(client) }, { keyContains: "effect-" });
+    return eventually(read, { what: "the journal" }).finally(() => client.close());
   }
 
   /** The number of deliveries that are still in the inboxes. */

@@ -33,7 +33,7 @@ export class Sidecars {
   /** When a sidecar was first killed, in ms since 1970. */
   firstKilledAt = Number.POSITIVE_INFINITY;
   #settings: Readonly<Record<string, string>> = {};
-  readonly #isFirstReleased: boolean;
+  readonly isFirstReleased: boolean;
   readonly #folder = freshFolder();
   readonly #target = createServer(async (request, response) => {
     const body = await text(request).catch(() => "");
@@ -42,7 +42,7 @@ export class Sidecars {
   });
 
   constructor(isFirstReleased = false) {
-    this.#isFirstReleased = isFirstReleased;
+    this.isFirstReleased = isFirstReleased;
   }
 
   async start(count: number, settings: Readonly<Record<string, string>>): Promise<void> {
@@ -51,7 +51,7 @@ export class Sidecars {
     const topics = INBOXES.map(({ namespace, topic }) => ({ name: topic, namespace, targets: ["audit"] }));
     const config = join(this.#folder.path, "onceward.json");
     writeFileSync(config, JSON.stringify({ topics, targets: { audit: { url, sign: "none", ...RETRIES } } }));
-    this.#settings = { ...settings, ONCEWARD_CONFIG: config };
+    this.#settings = { ...settings, ONCEWARD_CONFIG: config, ONCEWARD_JOURNAL: "90d" };
     for (let n = 0; n < count; n++) await this.#startOne(n);
   }
 
@@ -74,7 +74,7 @@ export class Sidecars {
 
   async #startOne(index: number): Promise<void> {
     const command =
-      this.#isFirstReleased && index === 0
+      this.isFirstReleased && index === 0
         ? ([process.execPath, releasedPath("src/main.ts"), "serve"] as const)
         : undefined;
     const sidecar = await startProcess({ ...DEFAULT_TIMEOUTS, ...this.#settings }, command);

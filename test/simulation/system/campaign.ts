@@ -8,6 +8,7 @@ import type { Observed } from "./check.ts";
 import { type Deployment, deploy, LEASE_MS, type Plant, PROXY_NAMESPACE, type SystemStore } from "./deployment.ts";
 import { injectFaults } from "./faults.ts";
 import { install } from "./install.ts";
+import { checkJournal, keyOf } from "./journal.ts";
 import { Traffic } from "./traffic.ts";
 
 export interface CampaignOptions {
@@ -22,7 +23,7 @@ export interface CampaignOptions {
 }
 
 export interface CampaignResult extends Observed {
-  /** Crashes, unexpected responses and undelivered events. */
+  /** Crashes, unexpected responses, undelivered events and differences from the journal. */
   readonly incidents: readonly string[];
   readonly gapWindows: number;
 }
@@ -54,19 +55,22 @@ export async function runCampaign(options: CampaignOptions): Promise<CampaignRes
   const listed = [...(await listUnknown(deployment, "default")), ...(await listUnknown(deployment, PROXY_NAMESPACE))];
   writeFileSync(join(folder, "unknown.json"), JSON.stringify(listed, undefined, 2));
   const [info] = await deployment.onceward<{ gapWindows?: unknown[] }>("info");
+  const read = await deployment.ledger.read();
+  // Every sidecar has the setting, so not even the journal's first seconds may lack a row.
+  const journal = await checkJournal({
+    ...{ ledger: read.ledger, requests: traffic.requests, namespaces: ["default", PROXY_NAMESPACE] },
+    ...{ run: deployment.run, excuses: (why) => why.includes("lost") },
+  });
+  log(journal.summary);
+  const crashes = deployment.members.flatMap((member) => member.crashes);
   return {
-    ...(await deployment.ledger.read()),
+    ...read,
     requests: traffic.requests,
     listed: new Map(listed.map((record) => [keyOf(record), record.state])),
     faults,
-    incidents: [...deployment.members.flatMap(({ crashes }) => crashes), ...traffic.violations, ...undelivered],
+    incidents: [...crashes, ...traffic.violations, ...undelivered, ...journal.violations],
     gapWindows: info?.gapWindows?.length ?? 0,
   };
-}
-
-/** The guard puts a hash of the scope and a colon before the sender's key. */
-export function keyOf({ address }: Listed): string {
-  return address.key.slice(address.key.indexOf(":") + 1);
 }
 
 /** A record is retryable if its sidecar found out, after the sender was told, that it never forwarded the request. */

@@ -1,6 +1,6 @@
 /** Three sidecars on a Redis Cluster or PostgreSQL, a service behind each, two workers per client, and the ledger. */
 import { delimiter, join } from "node:path";
-import { OWN_NODE, succeed } from "../../package/stranger.ts";
+import { execute, OWN_NODE, succeed } from "../../package/stranger.ts";
 import { GUARD_CHOICES } from "../../support/choices.ts";
 import { RedisCluster } from "../../support/redis-cluster.ts";
 import { accessFileText, ENTRIES, TOKENS, writeCredentials } from "../../support/secured.ts";
@@ -81,13 +81,16 @@ export async function deploy(options: Options) {
       );
     }
   }
+  const env = { ...addressOf(0), ONCEWARD_CALLER_CA: caller.ONCEWARD_CALLER_CA, ONCEWARD_TOKEN: TOKENS.root };
+  const operator = { folder, node: OWN_NODE, env };
   /** Runs the installed CLI as an operator, and returns the JSON objects that it prints. */
   async function onceward<Printed>(...args: readonly string[]): Promise<Printed[]> {
-    const env = { ...addressOf(0), ONCEWARD_CALLER_CA: caller.ONCEWARD_CALLER_CA, ONCEWARD_TOKEN: TOKENS.root };
-    const printed = await succeed({ folder, node: OWN_NODE, env }, installed.onceward, ...args, "--json");
+    const printed = await succeed(operator, installed.onceward, ...args, "--json");
     return (printed.match(/.+/g) ?? []).map((line) => JSON.parse(line));
   }
-  return { ledger, store, storeLinks: links, members, services, sidecars, workers, onceward };
+  /** Like `onceward`, for a command that may fail. */
+  const run = (args: readonly string[]) => execute(operator, installed.onceward, ...args);
+  return { ledger, store, storeLinks: links, members, services, sidecars, workers, onceward, run };
 }
 
 interface StartedStore {
@@ -134,6 +137,7 @@ function configure({ folder, plants }: Options) {
     ONCEWARD_TLS_CERTIFICATE: server.good.certificate,
     ONCEWARD_TLS_PRIVATE_KEY: server.good.privateKey,
     ONCEWARD_LEASE: `${LEASE_MS}ms`,
+    ONCEWARD_JOURNAL: "90d",
     ONCEWARD_HTTP_LISTEN: "127.0.0.1:0",
     ...GUARD_CHOICES,
     ONCEWARD_HTTP_NAMESPACE: PROXY_NAMESPACE,

@@ -4,6 +4,7 @@ import { invariant } from "../../../base/assert.ts";
 import type { Clock } from "../../../base/clock.ts";
 import { readErrorReason } from "../../../base/file-text.ts";
 import { epochUs } from "../../../base/units.ts";
+import { isJournalIndex } from "../../../domain/operator/journal.ts";
 import { highestFormat, type StoreFormat } from "../../../domain/store-format.ts";
 import { countItems } from "../items.ts";
 import { type Closing, CopyError, type CopySource, emptySurvey, type Page, type Survey } from "../port.ts";
@@ -107,6 +108,7 @@ class BackupSource implements CopySource {
       for (const item of items) {
         if (item.kind === "record") noteUnplaced(survey, item, context);
         else if (item.kind === "source") survey.inboxBytes += item.backlogBytes + item.keptBytes;
+        else if (item.kind === "row" && isJournalIndex(item.index)) survey.journalRows += 1;
       }
       seen += items.length;
       onProgress(seen);
@@ -115,7 +117,7 @@ class BackupSource implements CopySource {
     throw explain(this.#opened.path, new BadBackup(`is corrupt: it has ${seen} of ${this.#end?.items} items`));
   }
 
-  /** Yields the whole file, the inbox too. */
+  /** Yields the whole file, the inbox and the journal too. */
   async *readRecords(position: string): AsyncGenerator<Page> {
     const { path, file, size } = this.#opened;
     let at: FramePosition = position === "" ? this.#beginning.first : JSON.parse(position);
@@ -145,6 +147,7 @@ class BackupSource implements CopySource {
   }
 
   async start(): Promise<void> {}
+  async *readJournal(): AsyncGenerator<Page> {}
   async *readChanges(): AsyncGenerator<Page> {}
   async freeze(): Promise<void> {}
   async *readRest(): AsyncGenerator<Page> {}

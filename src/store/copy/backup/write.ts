@@ -16,7 +16,10 @@ export function checkBackupPath(path: string): void {
   if (!existsSync(dirname(path))) throw new CopyError(`the directory ${dirname(path)} does not exist: create it`);
 }
 
-type BackupSource = Pick<CopySource, "format" | "slotsKnownSince" | "readRest" | "readRecords" | "closing">;
+type BackupSource = Pick<
+  CopySource,
+  "format" | "slotsKnownSince" | "readRest" | "readRecords" | "readJournal" | "closing"
+>;
 
 /**
  * Writes a backup of a source that has been surveyed.
@@ -34,8 +37,8 @@ export async function writeBackup(
 /**
  * The bytes of a backup file, in parts that are valid until the next one is requested.
  *
- * A live source changes meanwhile, so the inbox comes first, then streams, then records. A record is then never older
- * than the stream or delivery that depends on it.
+ * A live source changes meanwhile, so the inbox comes first, then streams, then records, then the journal. A record is
+ * then never older than the stream or delivery that depends on it, and its outcome has its row.
  * @param counts is increased by what is read
  */
 export async function* backupBytes(
@@ -45,7 +48,7 @@ export async function* backupBytes(
   const frames = new FrameWriter();
   const { format, slotsKnownSince } = source;
   yield* frames.start({ id: uniqueId(), startedAt, format, slotsKnownSince });
-  for (const pages of [source.readRest(), source.readRecords("")]) {
+  for (const pages of [source.readRest(), source.readRecords(""), source.readJournal()]) {
     for await (const { items } of pages) {
       yield* frames.add(items);
       countItems(counts, items);

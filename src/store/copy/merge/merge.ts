@@ -3,12 +3,13 @@ import { uniqueId } from "../../../base/random.ts";
 import type { EpochMs } from "../../../base/units.ts";
 import { estimate, redisBytesOf, tooSmall } from "../check.ts";
 import { type CopyOptions, inLargePages } from "../copy.ts";
-import { type Counts, countItems, type Item, type KeyedItem, noCounts } from "../items.ts";
+import { type Counts, countItems, type Item, type KeyedItem, noCounts, type RowItem } from "../items.ts";
 import { requireSlots, timeText } from "../plan.ts";
 import { CopyError, CopyInterrupted, type CopySource, type MergeTarget, type Swap, type WholeEvent } from "../port.ts";
 import { bytesToStore, type HoldPolicy, withHoldsKept } from "../records.ts";
 import { decideMerge, mergeLosses, type TwoRuns } from "./decide.ts";
 import { EventAssembler } from "./events.ts";
+import { MergedJournal } from "./journal.ts";
 import { type MergedQueue, MergedQueues, SourceStillDelivers } from "./queues.ts";
 
 /** Most effects that are listed as run twice, which bounds the memory. All are counted. */
@@ -76,7 +77,8 @@ export async function mergeStore(source: CopySource, target: MergeTarget, option
       if (isServed && sending.length > 0) throw new SourceStillDelivers(source.name, sending);
     };
     // A check collects all queues first. A merge must not add an event that has arrived since its check.
-    const merge = new Merge(target, { report, check: isCheck, queues, beforeAddingEvents: requireOneSender });
+    const journal = new MergedJournal();
+    const merge = new Merge(target, { report, check: isCheck, queues, journal, beforeAddingEvents: requireOneSender });
     const orphans = await addAll(source, merge, options, () => {
       onProgress(
         isCheck ? { step: "survey", seen: report.read.records } : { step: "records", counts: report.read, survey },
@@ -84,7 +86,7 @@ export async function mergeStore(source: CopySource, target: MergeTarget, option
     });
     requireOneSender();
     if (merge.missingBytes > freeBytes) throw new CopyError(tooSmall(target, { freeBytes, bytes: merge.missingBytes }));
-    return { report: { ...report, queues: queues.all }, orphans };
+    return { report: { ...report, queues: queues.all }, orphans, journal };
   };
   const warnOfSecondSender = ({ queues }: MergeReport) => {
     if (isServed === false || queues.every(({ pausedBy }) => pausedBy === "source")) return;
@@ -103,7 +105,7 @@ export async function mergeStore(source: CopySource, target: MergeTarget, option
     if (options.finish) await stopSource(source, target, onNotice);
     await target.raiseToken((await source.closing()).token);
   }
-  const { report, orphans } = await pass(check, added);
+  const { report, orphans, journal } = await pass(check, added);
   if (orphans > 0) onNotice(`skipped ${orphans} deliveries whose events the source has lost`);
   if (check) {
     warnOfSecondSender(report);
@@ -113,8 +115,17 @@ export async function mergeStore(source: CopySource, target: MergeTarget, option
   const { token, losses } = await source.closing();
   await target.raiseToken(token);
   const what = `it lacks the writes after a merged backup or store, which ends at ${timeText(lastWriteAt)}`;
-  await target.finish((stored) => mergeLosses(stored, { lastWriteAt, losses, what }));
+  await addRows(target, journal.holes(lastWriteAt));
+  await target.finish((stored) => {
+    journal.noteTargetLosses(stored);
+    return mergeLosses(stored, { lastWriteAt, losses, what });
+  });
+  await addRows(target, journal.coverage(lastWriteAt));
   return report;
+}
+
+async function addRows(target: MergeTarget, rows: readonly RowItem[]): Promise<void> {
+  if (rows.length > 0) await target.addRows(rows);
 }
 
 /** Reads the whole source. Returns the number of deliveries whose events it has lost. */
@@ -127,6 +138,10 @@ async function addAll(source: CopySource, merge: Merge, policy: HoldPolicy, show
     await merge.addItems(withHoldsKept(items, policy));
     assembler.noteSources(items);
     sourcesAmongRecords += countSources(items);
+    showProgress();
+  }
+  for await (const { items } of inLargePages(source.readJournal())) {
+    await merge.addItems(items);
     showProgress();
   }
   for await (const { items } of source.readRest()) {
@@ -184,6 +199,7 @@ interface MergeState {
   readonly report: Omit<MergeReport, "queues">;
   readonly check: boolean;
   readonly queues: MergedQueues;
+  readonly journal: MergedJournal;
   readonly beforeAddingEvents: () => void;
 }
 
@@ -201,7 +217,7 @@ class Merge {
   }
 
   async addItems(items: readonly Item[]): Promise<void> {
-    const { report, check } = this.#state;
+    const { report, check, journal } = this.#state;
     let keyed = items.flatMap((item): KeyedItem[] => {
       if (item.kind === "record") return [{ ...item, bytes: bytesToStore(item) }];
       return item.kind === "stream" ? [item] : [];
@@ -211,8 +227,8 @@ class Merge {
       if (round === ROUNDS_MAX) throw new CopyError("a record or stream changes constantly: run this command again");
       keyed = await this.#tryToAdd(keyed, await this.#target.now());
     }
-    const rows = items.filter((item) => item.kind === "row");
-    if (rows.length > 0 && !check) await this.#target.addRows(rows);
+    const rows = journal.read(items);
+    if (!check) await addRows(this.#target, rows);
   }
 
   async addEvents(events: readonly WholeEvent[]): Promise<void> {

@@ -44,6 +44,9 @@ export async function openEmbeddedSource(place: EmbeddedPlace): Promise<CopySour
   }
 }
 
+/** The keys of all indexes whose name starts with `journal:`. The next character is `;`. */
+const JOURNAL = { gte: Buffer.from("ijournal:"), lt: Buffer.from("ijournal;") };
+
 function rowIn(key: Buffer): RowItem {
   const end = key.indexOf(0);
   const index = key.toString("utf8", 1, end) as IndexName; // as `indexKey` wrote it
@@ -93,6 +96,10 @@ export class EmbeddedSource implements CopySource {
     const context = { slotsKnownSince: this.slotsKnownSince, now: this.#place.clock.now() };
     await checkKeyKinds(database, "records", this.name);
     for await (const keys of database.keyPages(kindRange(STREAMS))) survey.streams += keys.length;
+    for await (const keys of database.keyPages(JOURNAL)) {
+      survey.journalRows += keys.length;
+      onProgress(survey.journalRows);
+    }
     // The sum over the ids is 0 if every pointer has its record.
     let balance = 0;
     let compared = 0;
@@ -146,11 +153,21 @@ export class EmbeddedSource implements CopySource {
     }
   }
 
+  readJournal(): AsyncIterable<Page> {
+    return this.#rows(JOURNAL);
+  }
+
+  async *#rows(range: { gte: Buffer; lt: Buffer }): AsyncGenerator<Page> {
+    for await (const keys of this.#records.database.keyPages(range)) yield { items: keys.map(rowIn) };
+  }
+
   async *readChanges(): AsyncGenerator<Page> {}
   async freeze(): Promise<void> {}
 
   async *readRest(): AsyncGenerator<Page> {
-    for await (const keys of this.#records.database.keyPages(kindRange("i"))) yield { items: keys.map(rowIn) };
+    const all = kindRange("i");
+    yield* this.#rows({ ...all, lt: JOURNAL.gte });
+    yield* this.#rows({ ...all, gte: JOURNAL.lt });
     const database = this.#inbox?.database;
     if (database === undefined) return;
     const files = new PayloadFiles(inboxDirectory(this.#place));

@@ -6,16 +6,22 @@ import { type Item, NO_BYTES, PAGE_BYTES } from "../../copy/items.ts";
 import type { Page } from "../../copy/port.ts";
 import { slotIn } from "../../copy/records.ts";
 import { unpackHead } from "../../format/event-head.ts";
-import { type IndexName, SIDECAR_INDEX } from "../../indexes/port.ts";
+import { AFTER_ALL, SIDECAR_INDEX } from "../../indexes/port.ts";
 import { bytesArray, textArray } from "../arrays.ts";
 import type { Query } from "../connection.ts";
 import { firstRows } from "../first-rows.ts";
 import { readHeads, type StoredSource } from "../inbox/rows.ts";
+import type { IndexRow } from "../index-rows.ts";
 import { idText } from "../rows.ts";
 
 /** The table's blocks that one statement reads: all their rows, or only the few that have changed. */
 const BLOCKS = { all: 64, changed: 1024 };
 const ROWS_PER_PAGE = 500;
+const JOURNAL_ROWS_PER_PAGE = 5000;
+/** The names of the journals' indexes. */
+const JOURNALS = { from: "journal:", before: "journal;" };
+/** In this form it cannot use the primary key, which would be scanned again for each range of blocks. */
+const IS_JOURNAL = `left(name, ${JOURNALS.from.length}) = '${JOURNALS.from}'`;
 
 interface RecordRow {
   readonly id: Buffer;
@@ -24,9 +30,9 @@ interface RecordRow {
   readonly body: Buffer | null;
 }
 
-export async function blockCount(query: Query): Promise<number> {
+export async function blockCount(query: Query, table: "records" | "index_rows" = "records"): Promise<number> {
   const [row] = await query<{ blocks: string }>(
-    "SELECT pg_relation_size('onceward.records') / current_setting('block_size')::int AS blocks",
+    `SELECT pg_relation_size('onceward.${table}') / current_setting('block_size')::int AS blocks`,
   );
   return Number(row?.blocks);
 }
@@ -49,11 +55,10 @@ export async function* readRows(
   const size = "octet_length(data) + coalesce(octet_length(body), 0)";
   // Large rows, and changed ones, are read by their ids, so that a page is never much larger than it should be.
   const inline = (column: string) => (since === undefined ? `CASE WHEN ${size} <= 1024 THEN ${column} END` : "NULL");
-  const isChanged = since === undefined ? "" : `AND age(xmin) <= age('${BigInt(since) % 2n ** 32n}'::xid)`;
   for (let block = from; block < end; block += step) {
     const rows = await query<RecordRow & { size: number }>(
       `SELECT id, expires IS NULL AS is_stream, ${size} AS size, ${inline("data")} AS data, ${inline("body")} AS body
-      FROM onceward.records WHERE ${inBlocks(block, step)} ${isChanged}`,
+      FROM onceward.records WHERE ${inBlocks(block, step)} ${writtenSince(since)}`,
     );
     for (const ids of inPages(rows.filter(({ data }) => data === null))) {
       const sql = "SELECT id, expires IS NULL AS is_stream, data, body FROM onceward.records WHERE id = ANY($1)";
@@ -61,6 +66,10 @@ export async function* readRows(
     }
     yield { items: rows.flatMap(itemOf), position: String(block + step) };
   }
+}
+
+function writtenSince(since: string | undefined): string {
+  return since === undefined ? "" : `AND age(xmin) <= age('${BigInt(since) % 2n ** 32n}'::xid)`;
 }
 
 function* inPages(rows: ReadonlyArray<{ readonly id: Buffer; readonly size: number }>): Generator<Buffer[]> {
@@ -87,26 +96,48 @@ function itemOf({ id: key, is_stream, data: bytes, body }: RecordRow): Item[] {
   ];
 }
 
+/** The rows of all indexes but the journals. */
 export async function* readIndexRows(query: Query): AsyncGenerator<Page> {
-  for (let after: readonly unknown[] = ["", NO_BYTES]; ;) {
-    const rows = await query<{ name: IndexName; key: Buffer; rest: Buffer }>(
-      firstRows("SELECT * FROM onceward.index_rows WHERE (name, key) > ($1, $2) AND name <> $3", {
-        order: "name, key",
-        limit: ROWS_PER_PAGE,
-      }),
-      [...after, SIDECAR_INDEX],
-    );
-    const last = rows.at(-1);
-    if (last === undefined) return;
-    yield {
-      items: rows.map(({ name, key, rest }) => ({
-        kind: "row",
-        index: name,
-        row: Buffer.concat([key, rest]).toString(),
-      })),
-    };
-    after = [last.name, last.key];
+  for (const [first, end] of [
+    ["", JOURNALS.from],
+    [JOURNALS.before, AFTER_ALL],
+  ]) {
+    for (let after: readonly unknown[] = [first, NO_BYTES]; ;) {
+      const select = "SELECT * FROM onceward.index_rows WHERE (name, key) > ($1, $2) AND name < $3 AND name <> $4";
+      const sql = firstRows(select, { order: "name, key", limit: ROWS_PER_PAGE });
+      const rows = await query<IndexRow>(sql, [...after, end, SIDECAR_INDEX]);
+      const last = rows.at(-1);
+      if (last === undefined) break;
+      yield { items: rows.map(rowItemOf) };
+      after = [last.name, last.key];
+    }
   }
+}
+
+/** Reads the journals like {@link readRows}. Their rows are never updated, so they stay in their blocks. */
+export async function* readJournalRows(query: Query, since?: string): AsyncGenerator<Page> {
+  const step = since === undefined ? BLOCKS.all : BLOCKS.changed;
+  for (let block = 0, end = await blockCount(query, "index_rows"); block < end; block += step) {
+    const sql = `SELECT * FROM onceward.index_rows WHERE ${inBlocks(block, step)} AND ${IS_JOURNAL} ${writtenSince(since)}`;
+    const rows = await query<IndexRow>(sql);
+    for (let at = 0; at < rows.length; at += JOURNAL_ROWS_PER_PAGE) {
+      yield { items: rows.slice(at, at + JOURNAL_ROWS_PER_PAGE).map(rowItemOf) };
+    }
+  }
+}
+
+export async function countJournalRows(query: Query, onProgress: (seen: number) => void): Promise<number> {
+  let count = 0;
+  for (let block = 0, end = await blockCount(query, "index_rows"); block < end; block += BLOCKS.changed) {
+    const sql = `SELECT count(*) FROM onceward.index_rows WHERE ${inBlocks(block, BLOCKS.changed)} AND ${IS_JOURNAL}`;
+    count += Number((await query<{ count: string }>(sql))[0]?.count);
+    onProgress(count);
+  }
+  return count;
+}
+
+function rowItemOf({ name, key, rest }: IndexRow): Item {
+  return { kind: "row", index: name, row: Buffer.concat([key, rest]).toString() };
 }
 
 export async function sourceRecords(query: Query): Promise<StoredSource[]> {

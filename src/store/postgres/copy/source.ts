@@ -20,7 +20,16 @@ import { withUncheckedRecovery } from "../decide-losses.ts";
 import type { Login } from "../login.ts";
 import { type Export, type Found, mayHaveLeases, publishMeta, readMeta, readWriters } from "../meta.ts";
 import { CopyDatabase } from "./database.ts";
-import { blockCount, inBlocks, readInbox, readIndexRows, readRows, sourceRecords } from "./read.ts";
+import {
+  blockCount,
+  countJournalRows,
+  inBlocks,
+  readInbox,
+  readIndexRows,
+  readJournalRows,
+  readRows,
+  sourceRecords,
+} from "./read.ts";
 
 const SURVEY_BLOCKS = 4096;
 /** Transaction ids can be compared only while they are less than 2^31 apart. */
@@ -28,10 +37,11 @@ const TRANSACTIONS_MAX = 2n ** 30n;
 
 /**
  * `since` is the oldest running transaction. `generation` changes if rows may have moved or been replaced without being
- * written: after a recovery, or when the table is rewritten.
+ * written: after a recovery, or when a table is rewritten.
  */
 const HORIZON = `SELECT pg_snapshot_xmin(pg_current_snapshot())::text AS since,
-  concat((SELECT xid FROM onceward.run WHERE xid = xmin), ' ', pg_relation_filenode('onceward.records')) AS generation`;
+  concat((SELECT xid FROM onceward.run WHERE xid = xmin), ' ', pg_relation_filenode('onceward.records'), ' ',
+    pg_relation_filenode('onceward.index_rows')) AS generation`;
 
 type Horizon = Pick<Export, "since" | "generation">;
 
@@ -122,6 +132,7 @@ class PostgresSource implements CopySource {
     }
     for (const { backlogBytes, keptBytes } of await sourceRecords(query)) survey.inboxBytes += backlogBytes + keptBytes;
     survey.events = Number((await query<{ count: string }>("SELECT count(*) FROM onceward.events"))[0]?.count);
+    survey.journalRows = await countJournalRows(query, (rows) => onProgress(survey.records + rows));
     return survey;
   }
 
@@ -138,11 +149,15 @@ class PostgresSource implements CopySource {
   async *readRecords(position: string): AsyncGenerator<Page> {
     // An earlier snapshot would hide rows that were written before the mark's horizon.
     if (position !== "") this.#endSnapshot();
-    const isTracked = this.#tracksChanges || (position !== "" && this.#export?.isMoved === false);
-    yield* readRows(isTracked ? this.#database.query : await this.#inSnapshot(), { from: Number(position) });
+    this.#tracksChanges ||= position !== "" && this.#export?.isMoved === false;
+    yield* readRows(await this.#reader(), { from: Number(position) });
   }
 
-  /** Each round scans the table, so there is only one before the source is stopped, and one afterwards. */
+  async *readJournal(): AsyncGenerator<Page> {
+    yield* readJournalRows(await this.#reader());
+  }
+
+  /** Each round scans the tables, so there is only one before the source is stopped, and one afterwards. */
   async *readChanges(): AsyncGenerator<Page> {
     const marked = this.#export;
     if (marked === undefined || this.#caughtUpStopped === marked.isMoved) return;
@@ -153,6 +168,7 @@ class PostgresSource implements CopySource {
       throw new CopyInterrupted(`${this.name} was recovered or rewritten during the copy`);
     }
     for await (const { items } of readRows(query, { since: marked.since })) yield { items };
+    yield* readJournalRows(query, marked.since);
     this.#caughtUpStopped = marked.isMoved;
     await this.#change((stored) => ({ ...this.#requireOwn(stored), since }));
   }
@@ -185,6 +201,10 @@ class PostgresSource implements CopySource {
   async close(): Promise<void> {
     this.#endSnapshot();
     this.#database.close();
+  }
+
+  async #reader(): Promise<Query> {
+    return this.#tracksChanges ? this.#database.query : this.#inSnapshot();
   }
 
   async #inSnapshot(): Promise<Query> {

@@ -10,6 +10,7 @@ export type KeyKind =
   /** The list of a namespace's inbox queues, which leads to all its inbox data. */
   | "queues"
   | "index"
+  | "journal"
   | "event"
   | "counts"
   /** An empty store may have it too. */
@@ -29,6 +30,7 @@ const KINDS: readonly (readonly [pattern: RegExp, kind: KeyKind])[] = [
   [/^i[\w-]{32}:e[\w-]{32}$/, "event"],
   [/^i[\w-]{32}:(p[\w-]{22}\d+|events|kept|.+:(line|dead|due|parked))$/, "covered"],
   [/^onceward:index:((?:audit|blocked|operations|namespaces):.*)$/, "index"],
+  [/^onceward:index:(journal:.*)$/, "journal"],
   [/^onceward:unfinished:/, "covered"],
   [/^onceward:(header|tokens|generation|losses|run|here|leases|copying|changed|sidecars|compact)$/, "covered"],
   [/^onceward:(accept-loss|barrier|unused)$/, "transient"],

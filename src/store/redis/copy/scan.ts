@@ -1,7 +1,9 @@
 /** Finds the keys of a Redis source, by scanning its servers or from its sets of changed keys. */
 import { hash } from "node:crypto";
 import { uniqueId } from "../../../base/random.ts";
+import type { Item } from "../../copy/items.ts";
 import { CopyInterrupted, emptySurvey, type Page, type Survey, unknownKey } from "../../copy/port.ts";
+import type { IndexName } from "../../indexes/port.ts";
 import { isStoreKey, type KeyKind, kindOf } from "./key-kinds.ts";
 import { type FoundKey, readInbox, readIndex, readRecordKeys, readStreamKeys, unpackCounts } from "./read.ts";
 import type { Server } from "./server.ts";
@@ -22,6 +24,9 @@ const PASSES = [
 const SAMPLE_BUCKETS = 200;
 
 const BUCKETS_PER_PAGE = 50;
+const READ_LATER: readonly KeyKind[] = ["queues", "index", "journal"];
+/** What `scripts/indexes/journal.lua` records as a change. */
+const NEW_ROW = /^(?:\{ow\d{4}\})?onceward:index:(journal:\S+) (.*)$/s;
 
 interface ShardKey extends FoundKey {
   readonly kind: KeyKind;
@@ -39,7 +44,7 @@ interface ScanPosition {
 
 export class KeyFinder {
   readonly #side: RedisSide;
-  /** The keys that are read last. There are a few for each namespace. */
+  /** The keys that are read after the records. There are a few for each namespace. */
   readonly #rest = new Map<string, ShardKey>();
   /** Stands for the run of a server that does not report it, whose cursors are valid only for these connections. */
   readonly #unknownRun = uniqueId();
@@ -59,6 +64,7 @@ export class KeyFinder {
           if (kind === "record") survey.records += 1;
           else if (kind === "stream") survey.streams += 1;
           else if (kind === "event") survey.events += 1;
+          else if (kind === "journal") survey.journalRows += Number(await server.sendIfAllowed("zcard", key)) || 0;
           else if (kind === "bucket" && ++buckets.all <= SAMPLE_BUCKETS) {
             buckets.sampled += 1;
             buckets.tombstones += (await readBuckets(shard, [key])).length;
@@ -99,10 +105,21 @@ export class KeyFinder {
     }
   }
 
-  /** A changed tombstone is read through the key of its record. */
-  readChanged(server: Server, keys: readonly string[]): AsyncIterable<Page> {
+  /**
+   * A changed tombstone is read through the key of its record.
+   * @param changes keys, or the key of a journal with a space and a new row
+   */
+  async *readChanged(server: Server, changes: readonly string[]): AsyncGenerator<Page> {
+    const keys: string[] = [];
+    const rows: Item[] = [];
+    for (const change of changes) {
+      const [, index, row] = NEW_ROW.exec(change) ?? [];
+      if (index === undefined || row === undefined) keys.push(change);
+      else rows.push({ kind: "row", index: index as IndexName, row }); // as the pattern shows
+    }
     const found = this.#classify(server, keys).filter(({ kind }) => kind !== "bucket");
-    return this.#read(found, true);
+    yield* this.#read(found, true);
+    if (rows.length > 0) yield { items: rows };
   }
 
   async *#read(found: readonly ShardKey[], isChange: boolean): AsyncGenerator<Page> {
@@ -119,8 +136,13 @@ export class KeyFinder {
 
   async *readRest(): AsyncGenerator<Page> {
     for (const found of this.#rest.values()) {
-      yield* found.kind === "queues" ? readInbox(this.#side, found.name) : readIndex(found.shard, found);
+      if (found.kind === "queues") yield* readInbox(this.#side, found.name);
+      else if (found.kind === "index") yield* readIndex(found.shard, found);
     }
+  }
+
+  async *readJournal(): AsyncGenerator<Page> {
+    for (const found of this.#rest.values()) if (found.kind === "journal") yield* readIndex(found.shard, found);
   }
 
   /** Also keeps the keys that are read last. @throws {CopyError} for an unknown key. */
@@ -131,7 +153,7 @@ export class KeyFinder {
       const kind = kindOf(key, side.isCluster);
       if (shard === undefined || kind === undefined) throw unknownKey(side.name, key);
       const found = { ...kind, key, shard };
-      if (found.kind === "queues" || found.kind === "index") this.#rest.set(`${shard.name} ${key}`, found);
+      if (READ_LATER.includes(found.kind)) this.#rest.set(`${shard.name} ${key}`, found);
       return found;
     });
   }

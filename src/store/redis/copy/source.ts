@@ -163,6 +163,10 @@ class RedisSource implements CopySource {
     return this.#inSameFormat(this.#finder.scan(position));
   }
 
+  readJournal(): AsyncIterable<Page> {
+    return this.#finder.readJournal();
+  }
+
   /** Reads as many keys as had changed at the start, the oldest first. */
   async *readChanges(): AsyncGenerator<Page> {
     const sizes = await Promise.all(this.#shards.map(({ server, keys }) => server.send("zcard", keys.changed)));

@@ -22,7 +22,7 @@
  * | `onceward:leases` | the lease nodes that sidecars of this store have used, if any |
  * | `onceward:barrier` | nothing: ONCEWARD_DURABILITY writes it before each WAIT |
  * | `onceward:copying` | the mark of an unfinished `onceward copy`: see copy-mark.ts |
- * | `onceward:changed` | the keys that the copy has to read again: a sorted set, by the time of their last use |
+ * | `onceward:changed` | the keys that the copy has to read again, and new journal rows: a sorted set, by time |
  * | `onceward:trial:…` | nothing: they exist only while `upkeep/trial.lua` runs |
  * | `onceward:accept-loss` | set by an operator: a stopped shard may be served without what was lost |
  */

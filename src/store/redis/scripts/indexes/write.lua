@@ -6,6 +6,7 @@ ARGV[2]  audit: the name of the index. add: the prefix of the rows to replace. r
 ARGV[3]  the row; for audit without its time
 ARGV[4]  most rows of the index
 ARGV[5]  add: changes nothing if a row to replace has this prefix. audit: the row's time, us; empty = now
+ARGV[6]  add: 1 = even if Redis is out of memory
 Returns  {"done"} | {"full"}
 Writes   the index
 ]]
@@ -24,6 +25,8 @@ else
   end
   local last = format('%d', ARGV[4] - 1)
   if #old == 0 and #call('ZRANGE', record_key, last, last) > 0 then return { 'full' } end
+  -- A full Redis allows ZREM, and checks its memory only at a script's first write. The row '' never exists.
+  if ARGV[6] == '1' then call('ZREM', record_key, '') end
   call('ZADD', record_key, '0', ARGV[3])
   if #old > 0 then call('ZREM', record_key, spread(old)) end
 end

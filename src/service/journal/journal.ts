@@ -1,0 +1,218 @@
+/**
+ * Decides which outcomes get a row in the journal.
+ *
+ * The setting is published in the store, and every sidecar follows the store. A replica without the setting therefore
+ * writes rows too, and only `journal: off` stops them. See docs/adr/0048-keep-a-journal.md.
+ */
+import { monotonicMs } from "../../base/clock.ts";
+import { DEFAULT_NAMESPACE, JOURNAL_NAMESPACES_MAX } from "../../base/limits.ts";
+import { runAfter, within } from "../../base/wait.ts";
+import { policiesOf, showJournal } from "../../config/settings.ts";
+import { STORE_TRAITS } from "../../config/store-setting.ts";
+import type { RecordAddress } from "../../domain/address.ts";
+import type { CompleteCommand } from "../../domain/complete.ts";
+import { LEASE_NAMESPACE_PREFIX } from "../../domain/lease.ts";
+import { isOn, type Switch } from "../../domain/operator/journal-marks.ts";
+import type { IdempotencyStore } from "../../store/port.ts";
+import { RENEW_MS } from "../deployment/board.ts";
+import { readNamespaceNotes } from "../deployment/peers.ts";
+import { type JournalDeps, readMarks, writeMark } from "./marks.ts";
+import { JournalUpkeep } from "./upkeep.ts";
+
+const READ_EVERY_MS = 3000;
+const RETRY_MS = 250;
+/** A sidecar that has not read the marks for this long may have missed a switch, ms. */
+const STALE_MS = 7000;
+/** After this time every sidecar has read a switch or is stale, ms. The rest is for calls in flight and clock skew. */
+const NOTICE_MS = 10_000;
+/** How long a start or a shutdown waits for the store, ms. */
+const WAIT_MS = 1000;
+/** How long an outcome waits for the first read of the marks, ms. Their shard may be down while its own is not. */
+const FIRST_READ_MS = 100;
+
+export class Journal {
+  readonly #deps: JournalDeps;
+  readonly #upkeep: JournalUpkeep;
+  readonly #startedAt: number;
+  readonly #isShared: boolean;
+  /** The namespaces that this sidecar has a setting for, and whether it has published that. */
+  readonly #own = new Map<string, { readonly keepMs: number; isPublished: boolean }>();
+  /** The latest switch of each namespace that this sidecar has seen. */
+  readonly #switches = new Map<string, Switch>();
+  /** The namespaces in which records have finished without a row while this sidecar was stale, and since when. */
+  readonly #skipped = new Map<string, number>();
+  #readAt = -Infinity;
+  #last: Promise<unknown> = Promise.resolve();
+  /** A refresh that has not started yet. Concurrent callers share it. */
+  #next: Promise<void> | undefined;
+  #cancel = () => {};
+  #hasWarned = false;
+  #isClosed = false;
+
+  private constructor(deps: JournalDeps) {
+    this.#deps = deps;
+    this.#startedAt = deps.clock.now();
+    this.#isShared = STORE_TRAITS[deps.settings.store.kind].isShared;
+    this.#upkeep = new JournalUpkeep(deps);
+    for (const namespace of deps.settings.namespaces.keys()) this.#claim(namespace);
+  }
+
+  /** Waits briefly for the store's setting, so that the first outcomes get their rows. */
+  static async open(deps: JournalDeps): Promise<Journal> {
+    const journal = new Journal(deps);
+    await within(journal.#refreshQuietly(), WAIT_MS);
+    return journal;
+  }
+
+  /** The store with a journal. Every caller that finishes a record goes through these calls. */
+  wrap(store: IdempotencyStore): IdempotencyStore {
+    const withRow = (at: RecordAddress, command: CompleteCommand): CompleteCommand =>
+      this.#writesRow(at.namespace) ? { ...command, journal: true } : command;
+    const complete: IdempotencyStore["complete"] = (at, command) => store.complete(at, withRow(at, command));
+    const completeMany: IdempotencyStore["completeMany"] = (calls) =>
+      store.completeMany(calls.map(({ at, command }) => ({ at, command: withRow(at, command) })));
+    const finishing: Pick<IdempotencyStore, "complete" | "completeMany" | "resolve"> = {
+      complete: (at, command) => this.#firstRead()?.then(() => complete(at, command)) ?? complete(at, command),
+      completeMany: (calls) => this.#firstRead()?.then(() => completeMany(calls)) ?? completeMany(calls),
+      resolve: async (at, command) => {
+        await this.#firstRead();
+        const journal = command.amends ? await this.#mayHaveRows(at.namespace) : this.#writesRow(at.namespace);
+        return store.resolve(at, { ...command, journal });
+      },
+    };
+    if (this.#deps.settings.journal === undefined) return { ...store, ...finishing };
+    // A setting for all namespaces applies only to those that this sidecar serves: others may belong to another team.
+    return {
+      ...store,
+      ...finishing,
+      begin: (at, command, options) => {
+        this.#noteUse(at.namespace);
+        return store.begin(at, command, options);
+      },
+      beginMany: (calls) => {
+        for (const { at } of calls) this.#noteUse(at.namespace);
+        return store.beginMany(calls);
+      },
+    };
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    this.#cancel();
+    const isSaved = this.#skipped.size === 0 && [...this.#own.values()].every(({ isPublished }) => isPublished);
+    const saved = isSaved || this.#deps.store.status().serving === false ? undefined : this.#refreshQuietly();
+    await within(Promise.all([saved, this.#upkeep.close()]), WAIT_MS);
+  }
+
+  /** After a restart, callers retry their Completes as soon as the store is reached. Undefined once the marks are read. */
+  #firstRead(): Promise<unknown> | undefined {
+    return this.#readAt === -Infinity ? within(this.#refreshQuietly(), FIRST_READ_MS) : undefined;
+  }
+
+  #writesRow(namespace: string): boolean {
+    const own = this.#own.get(namespace);
+    if (isOn(this.#switches.get(namespace)) || (own?.keepMs && !own.isPublished)) return true;
+    if (own === undefined && this.#deps.settings.journal !== undefined && this.#noteUse(namespace)) {
+      return this.#writesRow(namespace);
+    }
+    if (monotonicMs() - this.#readAt < (this.#isShared ? STALE_MS : Infinity)) return false;
+    const { store, clock } = this.#deps;
+    if (!this.#skipped.has(namespace) && store.status().serving) this.#skipped.set(namespace, clock.now());
+    return false;
+  }
+
+  /** An amendment must correct its row even if the journal is off by now. No hole could show that it has not. */
+  async #mayHaveRows(namespace: string): Promise<boolean> {
+    if (this.#writesRow(namespace)) return true;
+    return (await readMarks(this.#deps.store.indexes)).keepMs(namespace) > 0;
+  }
+
+  /** True if the namespace is new to this sidecar, and its setting will be published. */
+  #noteUse(namespace: string): boolean {
+    if (!this.#claim(namespace)) return false;
+    void this.#refreshQuietly();
+    return true;
+  }
+
+  #claim(namespace: string): boolean {
+    if (this.#own.has(namespace) || namespace.startsWith(LEASE_NAMESPACE_PREFIX)) return false;
+    const { settings, logger } = this.#deps;
+    const keepMs = policiesOf(settings, namespace).journal;
+    if (keepMs === undefined) return false;
+    if (this.#own.size < JOURNAL_NAMESPACES_MAX || settings.namespaces.has(namespace)) {
+      this.#own.set(namespace, { keepMs, isPublished: false });
+      return true;
+    }
+    if (!this.#hasWarned) logger.warn({ namespace }, "too many namespaces: list those that need a journal in the file");
+    this.#hasWarned = true;
+    return false;
+  }
+
+  /** Never rejects, and schedules the next refresh. */
+  #refreshQuietly(): Promise<void> {
+    this.#next ??= this.#last.then(async () => {
+      this.#next = undefined;
+      let delay = READ_EVERY_MS;
+      await this.#refresh().catch((err: unknown) => {
+        this.#deps.logger.debug({ err }, "cannot update the journal's marks");
+        delay = RETRY_MS;
+      });
+      this.#cancel();
+      if (!this.#isClosed) this.#cancel = runAfter(delay, () => void this.#refreshQuietly());
+    });
+    this.#last = this.#next;
+    return this.#next;
+  }
+
+  async #refresh(): Promise<void> {
+    const { store, clock } = this.#deps;
+    const readAt = monotonicMs();
+    const marks = await readMarks(store.indexes);
+    const lost: Switch[] = [];
+    for (const namespace of new Set([...marks.namespaces(), ...this.#switches.keys()])) {
+      const stored = marks.lastSwitch(namespace);
+      const known = this.#switches.get(namespace);
+      if (known !== undefined && known.at > (stored?.at ?? 0)) lost.push(known);
+      else if (stored !== undefined) this.#switches.set(namespace, stored);
+      if (!this.#isShared) this.#claim(namespace);
+    }
+    this.#readAt = readAt;
+    if (!this.#switches.has(DEFAULT_NAMESPACE)) this.#claim(DEFAULT_NAMESPACE);
+    for (const { namespace, keepMs } of lost) await this.#publish(namespace, keepMs);
+    for (const [namespace, own] of this.#own) {
+      const differs = own.keepMs !== (this.#switches.get(namespace)?.keepMs ?? 0);
+      if (differs && (!own.isPublished || (await this.#isAbandoned(namespace, own.keepMs)))) {
+        await this.#publish(namespace, own.keepMs);
+      }
+      own.isPublished = true;
+    }
+    for (const [namespace, from] of this.#skipped) {
+      const hole = { kind: "hole", namespace, reason: "NOT_WRITTEN", from, to: clock.now() } as const;
+      if (this.#switches.has(namespace)) await writeMark(store.indexes, hole);
+      this.#skipped.delete(namespace);
+    }
+    if (this.#switches.size > 0 || marks.namespaces().length > 0) this.#upkeep.start();
+  }
+
+  /**
+   * True if the sidecars with the store's setting have all stopped. The last one to start decides, and during a rollout
+   * that can be a replica which is about to be replaced.
+   */
+  async #isAbandoned(namespace: string, ownMs: number): Promise<boolean> {
+    const { store, clock } = this.#deps;
+    const { at = 0, keepMs = 0 } = this.#switches.get(namespace) ?? {};
+    if (clock.now() - at < RENEW_MS) return false;
+    const running = (await readNamespaceNotes(store.indexes, clock, namespace)).map(({ values }) => values.journal);
+    return running.includes(showJournal(ownMs)) && !running.includes(showJournal(keepMs));
+  }
+
+  async #publish(namespace: string, keepMs: number): Promise<void> {
+    const { store, clock, logger } = this.#deps;
+    const at = Math.max(clock.now(), (this.#switches.get(namespace)?.at ?? 0) + 1);
+    const from = this.#isShared ? at + NOTICE_MS : this.#startedAt;
+    const change = { kind: "switch", namespace, at, keepMs, from } as const;
+    await writeMark(store.indexes, change);
+    this.#switches.set(namespace, change);
+    logger.info({ namespace, journal: showJournal(keepMs) }, "the journal's setting is published in the store");
+  }
+}
