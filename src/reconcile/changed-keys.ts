@@ -3,7 +3,7 @@ import type { Seen } from "./bulk.ts";
 import { detached } from "./files.ts";
 import { FirstVisits } from "./first-visits.ts";
 import { type Forms, flagsOf, type KeyOptions, keysOf, optionsToMatch } from "./record-keys.ts";
-import { type Similarity, SimilarKeys, soleItem } from "./similar-keys.ts";
+import { mayBePart, type Similarity, SimilarKeys, soleItem } from "./similar-keys.ts";
 import { SpreadsheetKeys } from "./spreadsheet-keys.ts";
 
 const CELL_SHOWN_MAX = 100;
@@ -85,7 +85,7 @@ export class ChangedKeys {
     };
     if (owners.length > 0) this.#similar.findInside(text, keep);
     for (const word of owners.length > 0 ? [] : text.split(/[\s"',;=+()]+/)) {
-      if (!/\d/.test(word)) continue;
+      if (!mayBePart(word)) continue;
       const parts: (readonly Subject[])[] = [];
       this.#similar.find(word, (subjects, how) => how === "part" && parts.push(subjects));
       // A part that several keys share, such as a year, is about none of them in particular.

@@ -63,7 +63,7 @@ export class ExportReader {
       const rows = new ExportRows(header, this.#options, this.named);
       const countValues = this.#values.counterFor(header);
       const separator = SEPARATORS[layout.separator];
-      const add = open(rows, { file: name, skipped: [...layout.titles, header.join(separator)], separator });
+      const add = open(rows, { file: name, header, skipped: [...layout.titles, header.join(separator)], separator });
       return (csvRow) => {
         const row = rows.read(csvRow);
         if (row === undefined) return;

@@ -2,8 +2,10 @@
 import { sha256 } from "@noble/hashes/sha2.js";
 import { bytesToHex } from "@noble/hashes/utils.js";
 import stripAnsi from "strip-ansi";
+import { utcText } from "../base/clock.ts";
 import type { ChosenLayout, Header, Layout } from "../csv/layout.ts";
 import { CsvError, type CsvRow, type ReadOptions, readCsv } from "../csv/read.ts";
+import { MARGIN_MS_DEFAULT, type Period } from "./period.ts";
 
 const ESC = "\x1b";
 /** The start of anything but a whole color, or what `grep` and `tput` send with one. */
@@ -66,6 +68,19 @@ export async function layoutOf(file: ExportFile, column: string | undefined): Pr
   await rows.return(undefined);
   const { headerRow, separator } = header as Header; // a file without one was rejected
   return { headerRow, separator };
+}
+
+/** When the newest file was saved, in milliseconds since 1970; infinite if that is not known. */
+export function savedAtOf(files: readonly ExportFile[]): number {
+  return Math.max(...files.map((file) => file.savedAt ?? Number.POSITIVE_INFINITY));
+}
+
+/** @throws {CsvError} if the period ends after the files were saved. */
+export function checkCovers(files: readonly ExportFile[], period: Period): void {
+  const savedAt = savedAtOf(files);
+  if (period.to <= savedAt + MARGIN_MS_DEFAULT) return;
+  const saved = `the export was saved at ${utcText(Math.floor(savedAt / 1000))}Z`;
+  throw new CsvError(`${saved}, so it cannot cover a later time. End the period before that, or export again`);
 }
 
 /** A wrong layout can cause any error, so the message has it. */

@@ -7,8 +7,10 @@ import type { Doubt, Subject } from "./changed-keys.ts";
 import { detached } from "./files.ts";
 import { FirstVisits } from "./first-visits.ts";
 import { KeyFilter } from "./key-filter.ts";
+import type { SearchedRow } from "./other-columns.ts";
 import { keysOf, SHORT_NUMBER } from "./record-keys.ts";
-import { type SimilarKeys, soleItem } from "./similar-keys.ts";
+import { ShortKeys } from "./short-keys.ts";
+import { LIMIT_MIN, mayBePart, type SimilarKeys, soleItem } from "./similar-keys.ts";
 import { SpreadsheetKeys } from "./spreadsheet-keys.ts";
 
 /** A shorter key occurs inside other words by chance. */
@@ -16,6 +18,7 @@ const DISTINCT_MIN = 6;
 
 export interface FileStart {
   readonly file: string;
+  readonly header: readonly string[];
   /** The text of each row up to the header, which is the last. */
   readonly skipped: readonly string[];
   readonly separator: string;
@@ -25,7 +28,8 @@ export class Mentions {
   readonly #similar: SimilarKeys<Subject>;
   readonly #keys: ReadonlySet<string>;
   readonly #lengths: readonly number[];
-  /** Lacks the short numbers, which most rows have as an amount or a date. `OtherColumns` tells those apart. */
+  readonly #shortKeys: ShortKeys;
+  /** Lacks the short numbers, whose digits most rows have inside an amount or a date. */
   readonly #filter = new KeyFilter();
   readonly #visits = new FirstVisits<Subject>();
   /** By key. */
@@ -40,12 +44,14 @@ export class Mentions {
   constructor(subjects: readonly Subject[], similar: SimilarKeys<Subject>) {
     this.#similar = similar;
     this.#keys = new Set(subjects.flatMap(({ forms }) => keysOf(forms)));
+    this.#shortKeys = new ShortKeys(this.#keys);
     this.#inSkippedNumbers = new SpreadsheetKeys(this.#keys);
     this.#lengths = [...new Set([...this.#keys].map(({ length }) => length))];
     for (const key of this.#keys) if (!SHORT_NUMBER.test(key)) this.#filter.add(key, key.length);
   }
 
-  startFile({ file, skipped, separator }: FileStart): void {
+  startFile({ file, header, skipped, separator }: FileStart): void {
+    this.#shortKeys.startFile(header);
     this.#separator = separator;
     this.#joiner = [...this.#keys].some((key) => key.includes(separator)) ? separator : undefined;
     for (const [at, line] of skipped.entries()) {
@@ -64,11 +70,11 @@ export class Mentions {
 
   /** Any skipped cell may have been a key cell, which was cut or lost its zeros. */
   #findChanged(cell: string, keep: (found: string | Subject) => void): void {
-    if (!/\d/.test(cell)) return;
+    if (!mayBePart(cell)) return;
     for (const key of this.#inSkippedNumbers.keysLike(cell)) keep(key);
     const parts: (readonly Subject[])[] = [];
     this.#similar.find(cell, (subjects, how) => {
-      if (how === "part") parts.push(subjects);
+      if (how === "part" || (how === "cut" && cell.length < LIMIT_MIN)) parts.push(subjects);
       else for (const subject of this.#visits.of(subjects, this)) keep(subject);
     });
     // A part that several keys share, such as a year, is about none of them in particular.
@@ -76,8 +82,9 @@ export class Mentions {
     if (subject !== undefined) keep(subject);
   }
 
-  /** @param place such as `row 7` */
-  addRow(cells: readonly string[], place: string): void {
+  addRow(row: SearchedRow): void {
+    const { cells, place } = row;
+    this.#shortKeys.add(row);
     const texts = this.#joiner === undefined ? cells : [cells.join(this.#joiner)];
     for (let at = 0; at < texts.length; at++) {
       if (texts[at] === this.#above[at]) continue;
@@ -106,7 +113,7 @@ export class Mentions {
     const keys = keysOf(subject.forms);
     const skipped = [...keys, subject].map((one) => this.#inSkipped.get(one));
     const inRows = subject.hasRow ? [] : keys.map((key) => this.#inRows.get(key));
-    return [...skipped, ...inRows].find((doubt) => doubt !== undefined);
+    return [...skipped, ...inRows].find((doubt) => doubt !== undefined) ?? this.#shortKeys.doubt(subject);
   }
 
   #find(text: string, found: (key: string) => void): void {

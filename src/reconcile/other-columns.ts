@@ -6,8 +6,9 @@ import type { Doubt, Subject } from "./changed-keys.ts";
 import { foldedValue, meaningOfValue, type NamedValues } from "./conditions.ts";
 import type { ExportRows } from "./export-rows.ts";
 import { FirstVisits } from "./first-visits.ts";
+import { DATE, TIME } from "./numbers.ts";
 import { type KeyIndex, type KeyOptions, optionsToMatch, SHORT_NUMBER } from "./record-keys.ts";
-import { type Similarity, type SimilarKeys, soleItem } from "./similar-keys.ts";
+import { mayBePart, type Similarity, type SimilarKeys, soleItem } from "./similar-keys.ts";
 import { unwrapped, withoutNumberFormat } from "./spreadsheet.ts";
 import { isAmountName, isId } from "./status-columns.ts";
 
@@ -18,8 +19,6 @@ const DOWNSTREAM_KEY_LENGTH = 64;
 const NUMBER = /^[-+(]?\d[\d.,'’\s]*(E[+-]?\d\d?)?\)?$/i;
 /** Has a currency sign or cents. `1002.00` is not among them, because a spreadsheet may have made it of a key. */
 const MONEY = /^[-+(]?(\p{Sc}\s?-?\d[\d.,'’\s]*|\d[\d.,'’\s]*(\p{Sc}|[.,](?!00$)\d\d(\s?[A-Z]{3})?))\)?$/u;
-const DATE = /\d{1,4}[-/.]\d\d?[-/.]\d{2,4}|\d\d?[- ]\p{L}{3}[- ]\d{2,4}|\p{L}{3} \d\d?, \d{4}/u;
-const TIME = /\d\d?:\d\d(:\d\d(\.\d+)?)? ?([AP]M)? ?(Z|[A-Z]{3,4}|[+-]\d\d:?\d\d)?/;
 const TIMESTAMP = new RegExp(`^(${DATE.source})?[ T,]*(${TIME.source})?$`, "iu");
 
 interface Column {
@@ -149,8 +148,8 @@ export class OtherColumns {
     const found = (subjects: readonly Subject[], how: Similarity) => {
       if (how !== "cut") (how === "part" ? partial : whole).push(subjects);
     };
-    // A word or a small count, such as `charge` or `2`, is a part of a key by chance.
-    if (text.length >= DISTINCT_MIN && /\d/.test(text)) this.#similar.find(text, found);
+    // A small count is a part of a key by chance.
+    if (text.length >= DISTINCT_MIN && mayBePart(text)) this.#similar.find(text, found);
     else this.#similar.findInside(text, found);
     return { whole, partial };
   }

@@ -53,7 +53,7 @@ export class OuterKeys {
     }
     // The row's own records are no outer ones here, so it only matters whether it has any.
     const owners = items.length > 0 ? items : row.owners;
-    this.#mentions.addRow(row.cells, row.place);
+    this.#mentions.addRow({ ...row, owners });
     this.#otherColumns.add({ ...row, owners });
     if (key !== "") this.#changedKeys.add(key, row.place, owners);
     if (text !== undefined) this.#changedKeys.addText(text, row.place, owners);

@@ -4,6 +4,7 @@ import stripAnsi from "strip-ansi";
 import type { Address } from "./bulk.ts";
 import { downstreamKeyOf } from "./downstream-key.ts";
 import { has } from "./first-visits.ts";
+import { UUID } from "./numbers.ts";
 import { unwrapped } from "./spreadsheet.ts";
 import { wholeWords } from "./whole-words.ts";
 
@@ -18,8 +19,6 @@ export interface KeyOptions {
 
 /** The key of a record from the guard or a middleware: the hash of the client's scope, and its `Idempotency-Key`. */
 const SCOPED = /^[\da-f]{32}(?:\.\d)?:(.+)$/s;
-/** Two clients do not choose such a key by chance. */
-const RANDOM = /[\da-f]{8}(-?[\da-f]{4}){3}-?[\da-f]{12}/i;
 
 /** Any amount, date or count may be such a key by chance. */
 export const SHORT_NUMBER = /^\d{1,6}$/;
@@ -55,7 +54,8 @@ export function newFormsOf(address: Address, part: string | undefined): Forms {
   const downstream = downstreamKeyOf(address, part);
   const references = REFERENCE_LENGTHS.map((length) => downstream.slice(0, length));
   const exact = [address.key, downstream];
-  const isRandom = bare !== undefined && RANDOM.test(bare);
+  // Two clients do not choose such a key by chance.
+  const isRandom = bare !== undefined && UUID.test(bare);
   return isRandom ? { exact: [...exact, bare], references, bare: undefined } : { exact, references, bare };
 }
 

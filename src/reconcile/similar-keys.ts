@@ -10,8 +10,10 @@ import { append } from "./record-keys.ts";
 
 /** So many equal letters and digits are no coincidence, wherever they stand in a cell. */
 const DISTINCT_LENGTH = 16;
-/** No provider's limit on a reference is lower. */
-const LIMIT_MIN = 10;
+/** A shorter cell starts a key by chance, unless a length limit explains it. */
+export const LIMIT_MIN = 8;
+/** Fewer characters start a hash by chance, even then. */
+const RANDOM_START_MIN = 4;
 /** A word that changes between letters and digits more often is an id, in which any number occurs by chance. */
 const RUNS_MAX = 4;
 /** Most searches whose result is remembered. */
@@ -19,8 +21,8 @@ const SEARCHES_MAX = 100_000;
 
 /**
  * `same`: only letter case, accents or punctuation differ. `longer`: the cell contains the key. `part`: the key
- * contains the cell. `cut`: the cell lacks only digits of a counter, so it is another key unless a length limit
- * explains it.
+ * contains the cell. `cut`: the cell lacks only digits of a counter, or is a very short start, so it is another key
+ * unless a length limit explains it.
  */
 export type Similarity = "same" | "longer" | "part" | "cut";
 
@@ -49,8 +51,7 @@ function shapeOf(key: string): Shape {
   const words = unescaped.match(isAscii ? /[a-z\d]+/g : /[a-z\d]+|(?:(?![a-z\d])[\p{L}\p{N}])+/gu) ?? [];
   const text = words.join("");
   // Inside a UUID or a hash, any number occurs by chance.
-  const isRandom = words.length <= 5 && /^[\da-f]{32,}$/.test(text) && /[a-f]/.test(text);
-  if (isRandom) return { text, bounds: [0, text.length] };
+  if (words.length <= 5 && isRandom(text)) return { text, bounds: [0, text.length] };
   const bounds = [0];
   let offset = 0;
   for (const word of words) {
@@ -61,6 +62,15 @@ function shapeOf(key: string): Shape {
     bounds.push(offset);
   }
   return { text, bounds };
+}
+
+function isRandom(text: string): boolean {
+  return /^[\da-f]{32,}$/.test(text) && /[a-f]/.test(text);
+}
+
+/** False for a word such as `charge`, which is a part of a key by chance. The start of a hash may have no digit. */
+export function mayBePart(text: string): boolean {
+  return /\d|^[a-f]{8,}$/i.test(text);
 }
 
 /** Adds the offsets inside a word at which letters, leading zeros or the other digits of a number start. */
@@ -140,7 +150,12 @@ export class SimilarKeys<Item> {
     if (mayContainKey) this.#findInside(shape, found);
     if (!mayBePart) return;
     this.#findAround(shape, found);
-    if (cell.length < LIMIT_MIN || text.length < LIMIT_MIN / 2) return;
+    if (cell.length < LIMIT_MIN || text.length < LIMIT_MIN / 2) {
+      const keys = after(this.#byStart, text, byStart, (key) => key.startsWith(text));
+      const isChance = (key: Shape) => text.length < RANDOM_START_MIN && isRandom(key.text);
+      this.#search(`short ${text}`, found, keys, (key) => (isChance(key) ? undefined : "cut"));
+      return;
+    }
     this.#findByStart(text, found);
     this.#search(
       `end ${text}`,
@@ -200,7 +215,9 @@ export class SimilarKeys<Item> {
 
   #findByStart(start: string, found: OnFound<Item>): void {
     const keys = after(this.#byStart, start, byStart, (key) => key.startsWith(start));
-    this.#search(`start ${start}`, found, keys, (key) => (splitsNumber(key.text, start.length) ? "cut" : "part"));
+    const isInCounter = ({ text, bounds }: Shape) =>
+      (bounds.at(-2) ?? 0) <= start.length && splitsNumber(text, start.length);
+    this.#search(`start ${start}`, found, keys, (key) => (isInCounter(key) ? "cut" : "part"));
   }
 
   /** Every key may start with a word that every row has, so a long search is made only once. */

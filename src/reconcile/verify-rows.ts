@@ -1,11 +1,12 @@
 /** Sorts the rows of a statement by the record that they name. */
 import { CsvError } from "../csv/read.ts";
-import { foldedValue } from "./conditions.ts";
+import { SEPARATORS } from "../csv/separators.ts";
+import { foldedValue, meaningOfValue } from "./conditions.ts";
 import { digitsLost, namedNote, type Place, unexplainedNote } from "./evidence.ts";
 import { cutOff, ExportReader } from "./export-reader.ts";
 import type { Cell, Columns, ExportRow, ExportRows } from "./export-rows.ts";
 import { detached, type ExportFile } from "./files.ts";
-import type { FileStart } from "./mentions.ts";
+import { FirstVisits } from "./first-visits.ts";
 import { append, KeyIndex, type KeyOptions, namesOf, newFormsOf, SHORT_NUMBER } from "./record-keys.ts";
 import { isErrorValue, isScientific, unwrapped } from "./spreadsheet.ts";
 import type { History } from "./verify-records.ts";
@@ -14,6 +15,7 @@ import type { RowCounts } from "./verify-verdict.ts";
 /** Limits the memory. So many rows without a record are a mistake in the options. */
 const STRAY_ROWS_MAX = 100_000;
 const CELL_SHOWN_MAX = 512;
+const ANY_SEPARATOR = new RegExp(`[${Object.values(SEPARATORS).join("")}]`);
 
 export interface Row {
   /** Such as `row 7`. */
@@ -29,6 +31,8 @@ export interface Subject extends History {
   readonly number: number;
   readonly isCounted: true;
   readonly rows: Row[];
+  /** A row names it together with other records. */
+  isAmbiguous: boolean;
 }
 
 export class StatementRows {
@@ -43,6 +47,7 @@ export class StatementRows {
   otherColumn: string | undefined;
   readonly #index: KeyIndex<Subject>;
   readonly #options: Columns;
+  readonly #visits = new FirstVisits<Subject>();
   #strayRows = 0;
 
   constructor(histories: readonly History[], options: Columns & KeyOptions, hasSeveralFiles: boolean) {
@@ -54,21 +59,22 @@ export class StatementRows {
       number,
       isCounted: true,
       rows: [],
+      isAmbiguous: false,
     }));
     this.#index = new KeyIndex(this.subjects, ({ address }) => namesOf(newFormsOf(address, options.part)), options);
   }
 
   /** @throws {CsvError} */
   read(file: ExportFile, signal: AbortSignal | undefined): Promise<void> {
-    return this.reader.read(file, (rows, start) => {
-      for (const [at, line] of start.skipped.slice(0, -1).entries()) {
-        this.#addHidden(line, rows, start, this.reader.placeOf(file.name, at + 1), "is above the header");
+    return this.reader.read(file, (rows, { skipped }) => {
+      for (const [at, line] of skipped.slice(0, -1).entries()) {
+        this.#addHidden(line, this.reader.placeOf(file.name, at + 1), "is above the header");
       }
       return (row, place) => {
         signal?.throwIfAborted();
         for (const cell of row.cells) {
           const lineEnd = cell.indexOf("\n");
-          if (lineEnd >= 0) this.#addHidden(cell.slice(lineEnd), rows, start, place, "has a cell with several lines");
+          if (lineEnd >= 0) this.#addHidden(cell.slice(lineEnd), place, "has a cell with several lines", row.key);
         }
         return this.#add(row, rows, place);
       };
@@ -85,28 +91,24 @@ export class StatementRows {
   #add(row: ExportRow, rows: ExportRows, place: Place): readonly Subject[] {
     const { key, items } = this.#index.match(row.key);
     const hasKey = items.length > 0 || (key !== "" && !isErrorValue(key));
-    // A footer, such as "Total".
-    if (items.length === 0 && row.cells.length === 1 && rows.header.length > 1) return [];
-    if (row.isCutOff) throw cutOff(place);
+    const isFooter = items.length === 0 && row.cells.length === 1 && rows.header.length > 1;
+    if (row.isCutOff && !isFooter) throw cutOff(place);
     if (items.length === 0 && isScientific(key)) throw digitsLost(place.row, "key", key);
     this.hasMatch ||= items.length > 0;
     if (!this.hasMatch) this.otherColumn ??= rows.header.find((_, at) => this.#isKey(row.cells[at] ?? ""));
     const isTotal = !hasKey && row.meaning === "undecided" && rows.namedCells(row).every(({ value }) => value === "");
-    if (row.meaning !== "started" && !isTotal) {
-      const read = this.#rowOf(row, rows, place);
-      const [subject, another] = items;
-      const cell = () => detached(unwrapped(row.key).slice(0, CELL_SHOWN_MAX));
-      if (another !== undefined) {
-        const note = `the key matches ${items.length} records`;
-        this.#addLoose({ key: cell(), place: place.text, meaning: "undecided", note });
-      }
-      if (subject !== undefined && another === undefined) subject.rows.push(read);
-      else if (!hasKey) this.#addLoose({ ...read, key: "" });
-      else if (subject === undefined) {
-        this.#countStray();
-        append(this.strays, cell(), read);
-      }
-    }
+    const cell = () => detached(unwrapped(row.key).slice(0, CELL_SHOWN_MAX));
+    if (isFooter || isTotal) this.#addHidden(row.cells.join("\t"), place, "has neither a key nor a status");
+    else if (row.meaning === "started") return items;
+    else if (items.length > 1) {
+      for (const subject of this.#visits.of(items, this)) subject.isAmbiguous = true;
+      const note = `the key matches ${items.length} records`;
+      this.#addLoose({ key: cell(), place: place.text, meaning: "undecided", note });
+    } else if (items[0] !== undefined) items[0].rows.push(this.#rowOf(row, rows, place));
+    else if (hasKey) {
+      this.#countStray();
+      append(this.strays, cell(), this.#rowOf(row, rows, place));
+    } else this.#addLoose({ ...this.#rowOf(row, rows, place), key: "" });
     return items;
   }
 
@@ -123,14 +125,15 @@ export class StatementRows {
     return { place: place.text, meaning: "undecided", note: namedNote(rows, row, place) };
   }
 
-  /** A wrong header row or a stray quotation mark hides rows, and one of them may be a payment without a record. */
-  #addHidden(text: string, rows: ExportRows, { separator }: FileStart, place: Place, why: string): void {
-    const isStatus = (cell: string) => this.reader.named.some(({ happened }) => happened.has(foldedValue(cell)));
+  /** A wrong header, a second table or a stray quotation mark hides rows, which may be payments or returns. */
+  #addHidden(text: string, place: Place, why: string, ownKey?: string): void {
+    const isStatus = (cell: string) =>
+      this.reader.named.some((named) => cell !== "" && meaningOfValue(named, foldedValue(cell)) !== "undecided");
+    const isKey = (cell: string) => !ownKey?.includes(cell) && !SHORT_NUMBER.test(cell) && this.#index.get(cell).length;
     const isRow = (cells: readonly string[]) =>
-      (cells.length > 1 && cells.some((cell) => this.#isKey(cell))) ||
-      (cells.filter(Boolean).length >= rows.header.length && cells.some(isStatus));
-    if (!text.split("\n").some((line) => isRow(line.replaceAll('"', "").split(separator)))) return;
-    const note = `${place.text} ${why}, and may hide a payment. Check the header row and the quotation marks`;
+      cells.length > 1 && (cells.some(isKey) || (cells.some(isStatus) && cells.some((cell) => /\d/.test(cell))));
+    if (!text.split("\n").some((line) => isRow(line.replaceAll('"', "").split(ANY_SEPARATOR)))) return;
+    const note = `${place.text} ${why}, but may be a payment. Check the header row and the quotation marks`;
     this.#addLoose({ key: "", place: place.text, meaning: "undecided", note });
   }
 

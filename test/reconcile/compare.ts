@@ -10,6 +10,10 @@ export function unknown(key: string, stream = "", state = "UNKNOWN"): Seen {
   return { address, state, fencingToken: "1", createdAt: AT, startedAt: AT, updatedAt: AT, activeUntil: AT };
 }
 
+export function listOf<Item>(length: number, itemOf: (n: number) => Item): Item[] {
+  return Array.from({ length }, (_, n) => itemOf(n));
+}
+
 export function fileOf(content: string | Buffer, name = "export.csv", size = 65_536) {
   async function* bytes() {
     const all = Buffer.from(content);

@@ -24,7 +24,7 @@ it.each([
   ["as a downstream key", "inv-3", `${downstreamKeyOf(outer("inv-3"), undefined)},sent,`],
 ])("leaves inner calls undecided if a row has their outer key %s", async (_, parent, row) => {
   const records = [inner("receipt", parent), inner("copy", parent), inner("other", "inv-30")];
-  const report = await compare(records, csv(row, "inv-7,sent,"), OPTIONS);
+  const report = await compare(records, csv(row, "inv-700,sent,"), OPTIONS);
   expect(report).toMatchObject({ undecided: ["receipt", "copy"], missing: ["other"], result: { keyHints: [] } });
   expect(report.result.undecided[0]?.note).toContain(`outer record, ${parent}`);
 });

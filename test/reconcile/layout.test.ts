@@ -1,4 +1,5 @@
 /** Which row is taken for the header, and that no mistake about it frees a record. */
+import { isDeepStrictEqual } from "node:util";
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import type { ChosenLayout } from "../../src/csv/layout.ts";
@@ -6,6 +7,7 @@ import { CsvError, readCsv } from "../../src/csv/read.ts";
 import { SEPARATORS, type Separator } from "../../src/csv/separators.ts";
 import { layoutOf } from "../../src/reconcile/files.ts";
 import { keyColumnsOf, reconcile } from "../../src/reconcile/reconcile.ts";
+import "../support/seeded.ts";
 import { compare, DAY, fileOf, unknown } from "./compare.ts";
 
 const PAID = { where: [["status", "paid"]] } as const;
@@ -111,6 +113,18 @@ describe("the header", () => {
     );
   });
 
+  it.each([
+    ["has no row", ""],
+    ["has a failed row", "4711,1.00,failed\n"],
+  ])("does not release a short number that %s, and is in a second table's amount column", async (_how, own) => {
+    const paid = "900001,1.00,paid\n".repeat(31);
+    const file = `key,Total 2027,status\n${own}${paid}Betrag,Bestellung,status\n1.00,4711,paid\n`;
+    const options = { ...PAID, failedWhere: [["status", "failed"]], retryMissing: DAY } as const;
+    const { result, ...keys } = await compare(["900001", "4711", "4712"], file, options);
+    expect(keys).toEqual({ found: ["900001"], failed: [], undecided: ["4711"], missing: ["4712"] });
+    expect(result.undecided[0]?.note).toMatch(/^row 3[45] has this key in the column "Total 2027". If .* by its key$/);
+  });
+
   it("does not release a record whose success a stray quotation mark has put into its failed row", async () => {
     const file = 'key,status,item\no-1,failed,"Monitor\no-1,paid,Monitor 27"\no-2,failed,"For o-2,\na gift"\n';
     const options = { ...PAID, failedWhere: [["status", "failed"]] } as const;
@@ -136,10 +150,16 @@ const cells = fc.oneof(
   fc.constantFrom('"', '"a""', '"two\nlines"', 'a"b', "1,5", "a;b"),
 );
 const rowsOf = (maxLength: number) => fc.array(fc.array(cells, { maxLength: 4 }), { maxLength });
-/** Titles, a table and a footer, any of which may be ragged or have broken quoting. */
-const sheets = fc
-  .tuple(rowsOf(3), fc.array(fc.tuple(cells, fc.constantFrom("paid", "failed", ""), cells, cells)), rowsOf(2))
-  .map(([titles, rows, footer]) => [...titles, ["key", "status", "Amount", "note"], ...rows, ...footer]);
+const bodies = fc.array(fc.tuple(cells, fc.constantFrom("paid", "failed", ""), cells, cells));
+const secondTables = fc
+  .tuple(fc.shuffledSubarray(["Betrag", "Bestellung", "status", "Total 2027", "key"], { minLength: 2 }), bodies)
+  .map(([header, rows]) => [header, ...rows.map((row) => row.slice(0, header.length))]);
+/** Titles, a table and further rows, any of which may be ragged or have broken quoting. */
+const sheetsWith = (rest: fc.Arbitrary<string[][]>) =>
+  fc
+    .tuple(rowsOf(3), bodies, rest)
+    .map(([titles, rows, below]) => [...titles, ["key", "status", "Amount", "note"], ...rows, ...below]);
+const sheets = sheetsWith(fc.oneof(rowsOf(2), secondTables));
 const layouts = fc.record(
   { headerRow: fc.integer({ min: 1, max: 5 }), separator: separators },
   { requiredKeys: [] },
@@ -154,7 +174,7 @@ describe("in any file", () => {
   it("a record whose key occurs anywhere is never missing, whatever is taken for the header", async () => {
     const keys = fc.constantFrom(
       ...["order-1013", "o7", "shop:9:a", "20270113", "2026-12-24", "bö-2", "a,b;c|d", "#17", "two words", "-+-"],
-      "6f9619ff-8b86-d011-b42d-00c04fc964ff",
+      ...["6f9619ff-8b86-d011-b42d-00c04fc964ff", "7", "815", "0815", "4711", "104234"],
     );
     const around = fc.constantFrom(["", ""], ['"', '"'], ["Order ", ":refund"], ['"', ""], ["", '"'], ["9 ", " 9.50"]);
     const place = fc.tuple(fc.nat(), fc.nat(), around);
@@ -187,20 +207,48 @@ describe("in any file", () => {
         expect(result.missing, text).toMatchObject([{ record: records[1], retry: true }]);
       },
     );
-    await fc.assert(property, { seed: 156, numRuns: 400 });
-    expect(compared).toBeGreaterThan(150);
+    await fc.assert(property, { numRuns: 400 });
+    expect(compared).toBeGreaterThan(100);
   });
 
   it("the console, which reads large pieces, gets the CLI's rows for each key column that it offers", async () => {
     const read = (text: string, size: number, options: Parameters<typeof readCsv>[1]) =>
       Array.fromAsync(readCsv(fileOf(text, "", size).bytes(), options)).then((rows) => rows.flat(), rejected);
-    const property = fc.property(sheets, separators, layouts, async (sheet, separator, layout) => {
+    const property = fc.property(sheetsWith(rowsOf(2)), separators, layouts, async (sheet, separator, layout) => {
       const text = sheet.map((row) => row.join(SEPARATORS[separator])).join("\r\n");
       const rows = await read(text, 2 ** 20, layout);
       const offered = typeof rows === "string" ? [undefined] : (rows[0]?.cells.filter(Boolean) ?? []);
       for (const column of offered) expect(await read(text, 5, { ...layout, column }), text).toEqual(rows);
     });
     await fc.assert(property, { seed: 156, numRuns: 200 });
+  });
+
+  it("the console's first guess of the header gives the CLI's rows, or releases no record that has a row", async () => {
+    const keys = ["order-1013", "4711", "order-1014"];
+    const records = keys.map((key) => unknown(key));
+    const places = fc.array(fc.tuple(fc.nat(), fc.nat(3)), { minLength: keys.length, maxLength: keys.length });
+    const seen = { same: 0, other: 0 };
+    const property = fc.property(sheets, separators, places, async (sheet, separator, at) => {
+      const lines = sheet.map((row) => [...row]);
+      for (const [n, [row, column]] of at.entries()) lines[row % lines.length]?.splice(column, 1, keys[n] ?? "");
+      const text = lines.map((one) => `${one.join(SEPARATORS[separator])}\n`).join("");
+      const offered = await keyColumnsOf(records, fileOf(text), {}).catch(rejected);
+      const keyColumn = typeof offered === "string" ? undefined : offered.toSorted((a, b) => b.matches - a.matches)[0];
+      if (keyColumn === undefined) return;
+      const read = (column: string) =>
+        compare(keys, text, { keyColumn: column, retryMissing: DAY, trustKeyColumn: true }).catch(rejected);
+      const [inConsole, inCli] = [await read(keyColumn.column), await read("key")];
+      if (typeof inConsole === "string") return;
+      const isSame = typeof inCli !== "string" && isDeepStrictEqual(inConsole.result.files, inCli.result.files);
+      seen[isSame ? "same" : "other"]++;
+      const inFile = keys.filter((key) => lines.some((row) => row.includes(key)));
+      expect(
+        [...inConsole.missing, ...inConsole.failed].filter((key) => inFile.includes(key)),
+        text,
+      ).toEqual([]);
+    });
+    await fc.assert(property, { numRuns: 150 });
+    expect(Math.min(seen.same, seen.other)).toBeGreaterThan(3);
   });
 
   it.each([

@@ -420,7 +420,7 @@ describe("a key that a provider or a shop may have changed", () => {
   );
 
   it("leaves a record undecided whose key is in another column", async () => {
-    const { result } = await compare(["o-1", "o-2", "19"], "key,description,amount\no-1,,19\n,o-2,19\n", {
+    const { result } = await compare(["o-1", "o-2", "19"], "key,description,amount\no-1,,19.00\n,o-2,19.00\n", {
       retryMissing: DAY,
       trustKeyColumn: true,
     });
@@ -455,6 +455,15 @@ describe("a key outside the key column", () => {
     ["104234", "note", "paid,104234,WC-77120"],
     ["104234", "note", "paid,104234.00,WC-77120"],
     ["104234", "Tax ID", "paid,104234,"],
+    ["104234", "Amount", "paid,104234,"],
+    ["19", "Betrag", "paid,19,\npaid,5.50,"],
+    ["19", "Amount", "paid,-19,"],
+    ["19", "Amount", "paid,$19,"],
+    ["19", "Amount", "failed,19,19\npaid,19,"],
+    ["4711", "Amount", 'paid,"1.00,4711",'],
+    ["4711", "Amount", 'paid,"4711,12.50",'],
+    ["4711", "Amount", 'paid,"4711,12,7",'],
+    ["4711", "Amount", "paid,4711 9.50,"],
     ["19", "note", "paid,19.99,\npaid,Tea,\npaid,19,"],
   ])("prevents the release of %s, case %#", async (key, column, rows) => {
     expect((await decide(key, column, rows)).undecided).toEqual([key]);
@@ -463,8 +472,10 @@ describe("a key outside the key column", () => {
   it.each([
     ["ord-1002", "note", "failed,Order ord-1002,ord-1002"],
     ["ord-1002", "note", "paid,Order ord-10021,"],
-    ["104234", "Amount", "paid,104234,"],
-    ["19", "Betrag", "paid,19,\npaid,5.50,"],
+    ["19", "Amount", "failed,19,19"],
+    ["19", "Betrag", 'paid,"19,50",\npaid,"1.019,19",\npaid,"19,019.19",'],
+    ["4711", "id", "paid,6f9619ff-8b86-4711-b42d-00c04fc964ff,"],
+    ["30", "created", 'paid,2026-11-30T14:30:30+05:30,\npaid,"Nov 30, 2026",\npaid,11/30/26,'],
     ["19", "note", "paid,$19.00,\npaid,19.99 EUR,"],
     ["30", "note", "paid,2026-11-30 14:30:00 CET,\npaid,30.11.2026,"],
     ["19", "Amount", "paid,１９,\npaid,1.9E+01,"],

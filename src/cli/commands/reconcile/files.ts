@@ -2,11 +2,14 @@
 import { createReadStream } from "node:fs";
 import { stat } from "node:fs/promises";
 import { readErrorReason } from "../../../base/file-text.ts";
+import { CsvError } from "../../../csv/read.ts";
 import type { Separator } from "../../../csv/separators.ts";
 import type { ExportFile } from "../../../reconcile/files.ts";
 import { type CommandFailed, usageError } from "../../exit.ts";
 import { printable } from "../../format.ts";
+import type { ConnectionOptions } from "../../options.ts";
 import { openProgressLine } from "../../progress.ts";
+import { type CallSidecar, withClient } from "../../sidecar.ts";
 
 const MIB = 1024 * 1024;
 const FILE_BYTES_MAX = 1024 * MIB;
@@ -36,6 +39,21 @@ export function exportFiles(
       return { name: path, ...layout, savedAt, bytes: () => chunksOf(path, createReadStream(path), found.size) };
     }),
   );
+}
+
+/** Runs a comparison, which reads the files and calls the sidecar. @throws {CommandFailed} */
+export async function withProgress<Result>(
+  options: ConnectionOptions,
+  compare: (call: CallSidecar, onProgress: (text: string) => void) => Promise<Result>,
+): Promise<Result> {
+  const progress = openProgressLine();
+  try {
+    return await withClient(options, (call) => compare(call, (text) => progress.show(() => text)));
+  } catch (error) {
+    throw error instanceof CsvError ? usageError(printable(error.message), error) : error;
+  } finally {
+    progress.clear();
+  }
 }
 
 /** @param size in bytes; 0 = unknown */

@@ -1,0 +1,101 @@
+/** Keys that a bank cuts, and what proves the key column. */
+import * as fc from "fast-check";
+import { describe, expect, it } from "vitest";
+import { downstreamKeyOf } from "../../src/reconcile/downstream-key.ts";
+import { type ReconcileOptions, reconcile } from "../../src/reconcile/reconcile.ts";
+import type { ReadCall } from "../../src/reconcile/verify-records.ts";
+import "../support/seeded.ts";
+import { compare, DAY, fileOf, listOf, unknown } from "./compare.ts";
+import { journalOf, type Life } from "./journal.ts";
+
+const OPTIONS = { keyColumn: "key", where: [["status", "paid"]], retryMissing: DAY } as const;
+const TRUSTING = { ...OPTIONS, trustKeyColumn: true };
+const paid = (...cells: readonly string[]) => `key,status\n${cells.map((cell) => `${cell},paid\n`).join("")}`;
+const sent = (key: string, part?: string) => downstreamKeyOf(unknown(key).address, part);
+
+describe("the start of a key", () => {
+  it.each([18, 35])("matches with %i characters of the downstream key", async (length) => {
+    const reference = sent("a", "bank").slice(0, length);
+    const options = { ...OPTIONS, part: "bank" };
+    expect(await compare(["a", "b"], paid(reference), options)).toMatchObject({ found: ["a"], missing: ["b"] });
+    const text = paid(`SEPA ${reference.toUpperCase()} May`);
+    expect((await compare(["a"], text, { ...options, keyInText: true, ignoreCase: true })).found).toEqual(["a"]);
+  });
+
+  it("is never missing, at whatever length a bank cuts its column", async () => {
+    const keys = fc.constantFrom(
+      "payout-2027-01-seller-17",
+      "20270113004711",
+      "seller-17",
+      "abcdefghijkl",
+      "a1b2c3d4e5",
+    );
+    const cuts = fc.record({
+      isDownstream: fc.boolean(),
+      length: fc.integer({ min: 4, max: 40 }),
+      isUpper: fc.boolean(),
+    });
+    const property = fc.property(keys, cuts, async (key, { isDownstream, length, isUpper }) => {
+      const cells = [key, "zz-other-payment"].map((one) => (isDownstream ? sent(one) : one).slice(0, length));
+      const file = paid(...cells.map((cell) => (isUpper ? cell.toUpperCase() : cell)));
+      expect((await compare([key, "unpaid"], file, TRUSTING)).missing, file).toEqual(["unpaid"]);
+    });
+    await fc.assert(property, { numRuns: 100 });
+  });
+
+  const LETTERS = listOf(10_000, String).find((key) => /^[a-f]{8}/.test(sent(key))) ?? "";
+  it.each([
+    ["beside longer cells", "k", paid(sent("k").slice(0, 8), sent("x")), {}],
+    ["of the key itself", "payout-2027-17", paid("payout-2", "a-much-longer-reference"), {}],
+    ["in a text", "k", paid(`Ref ${sent("k").slice(0, 8)} May`), { keyInText: true }],
+    ["without a digit, in a text", LETTERS, paid(`Ref ${sent(LETTERS).slice(0, 8)} May`), { keyInText: true }],
+    ["in another column", "k", `key,status,note\nx,paid,${sent("k").slice(0, 8)}\n`, {}],
+  ])("holds its record with 8 characters %s", async (_where, key, file, options) => {
+    expect((await compare([key], file, { ...TRUSTING, ...options })).undecided).toEqual([key]);
+  });
+
+  it("is another key if it only lacks digits of a counter, and the column has longer cells", async () => {
+    expect((await compare(["seller-17"], paid("seller-1", "seller-18"), TRUSTING)).missing).toEqual(["seller-17"]);
+  });
+});
+
+describe("an export in which no row names an unfinished record", () => {
+  const run = (call: ReadCall, file: string, options: Partial<ReconcileOptions> = {}) =>
+    reconcile([unknown("held")], [fileOf(file)], { ...OPTIONS, ...options }, { call });
+  const KEYS = listOf(2500, (n) => `order-${n}`);
+
+  it.each([
+    ["the first", "order-0", 1000],
+    ["the last", "order-2499", 2500],
+  ])("releases if a row names %s success of the period", async (_which, key, listed) => {
+    const { call, seen } = journalOf(KEYS);
+    const result = await run(call, paid(sent(key, "bank")), { part: "bank" });
+    expect([result.missing, result.warnings, seen.outcomes]).toMatchObject([[{ retry: true }], [], listed]);
+  });
+
+  it("is rejected without the advice to trust it if it has none of the period's successes", async () => {
+    const rejection = run(journalOf(KEYS).call, paid(sent("order-0", "bank")));
+    await expect(rejection).rejects.toThrow(
+      /^no row names any of the 2500 records .* part is wrong. Check the period too$/,
+    );
+  });
+
+  it.each<[string, (string | Life)[], string]>([
+    ["there is no journal", [], "x"],
+    ["its only row is a failure's", [{ key: "x", state: "FAILED" }], "x"],
+    ["the successes are at the period's edge", [{ key: "a", created: DAY.to - 5000 }], "x"],
+    ["only a short number matches", ["1", "2"], "2"],
+  ])("needs --trust-key-column if %s", async (_why, lives, cell) => {
+    await expect(run(journalOf(lives).call, paid(cell))).rejects.toThrow(/add --trust-key-column$/);
+  });
+
+  it("still needs a key in each row that happened", async () => {
+    await expect(run(journalOf(["a"]).call, paid("a", ""))).rejects.toThrow("row 3 happened, but");
+  });
+
+  it("fails if the journal cannot be read, which is needed only then", async () => {
+    const call = () => Promise.reject(new Error("the store is unavailable"));
+    await expect(run(call, paid("a"))).rejects.toThrow("the store is unavailable");
+    expect((await run(call, paid("held"))).found).toHaveLength(1);
+  });
+});
