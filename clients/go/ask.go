@@ -54,6 +54,7 @@ func (c *Client) settle(
 	}
 	if happened {
 		request = successOf(result.message(), s.tombstone)
+		request.LookedUp = true
 	}
 	if _, err := attempt.complete(ctx, request); err != nil {
 		outcome, err := failureOf(err)

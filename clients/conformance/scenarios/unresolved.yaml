@@ -5,7 +5,7 @@
   sidecar:
     - expect: { begin: { attempt_id: $try } }
       answer: { outcome: UNRESOLVED, record: { state: UNKNOWN, attempts: 1, fencing_token: 7 } }
-    - expect: { complete: { fencing_token: 7, kind: SUCCEEDED, result: { body: '"receipt"' } } }
+    - expect: { complete: { fencing_token: 7, kind: SUCCEEDED, looked_up: true, result: { body: '"receipt"' } } }
       answer: { outcome: STORED, late: true }
     - expect: { begin: {} }
       answer: &replayed
@@ -21,7 +21,7 @@
     - { expect: { complete: { fencing_token: 7, kind: RETRYABLE, retry_after_ms: 1 } }, answer: { outcome: STORED } }
     - expect: { begin: {} }
       answer: { outcome: STARTED, attempt: { number: 2, fencing_token: 8, lease_ms: 30000 } }
-    - { expect: { complete: { fencing_token: 8, kind: SUCCEEDED } }, answer: { outcome: STORED } }
+    - { expect: { complete: { fencing_token: 8, kind: SUCCEEDED, looked_up: false } }, answer: { outcome: STORED } }
   result: { returns: receipt, effect_runs: 1 }
 
 - name: what somebody else has settled meanwhile holds, whatever the target said

@@ -172,6 +172,7 @@ async def _resolve_by_asking(
                 kind=CompleteRequest.SUCCEEDED,
                 result=result,
                 tombstone_retention_ms=settings.tombstone_ms,
+                looked_up=True,
             )
         elif answer is False:
             error = "ask reported that the effect did not happen"

@@ -48,7 +48,7 @@ final class Settlement {
         request
             .setKind(CompleteRequest.Kind.SUCCEEDED)
             .setResult(Results.encode(LazyResults.await(fate.result()), type, settings));
-        request.setTombstoneRetentionMs(settings.tombstoneMs);
+        request.setTombstoneRetentionMs(settings.tombstoneMs).setLookedUp(true);
       } else {
         request
             .setKind(CompleteRequest.Kind.RETRYABLE)
