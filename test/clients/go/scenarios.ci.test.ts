@@ -4,6 +4,7 @@ import { play } from "../../../clients/conformance/src/play.ts";
 import { KINDS, readScenarios } from "../../../clients/conformance/src/scenario.ts";
 import { freshFolder } from "../../support/sidecar.ts";
 import { cleanupCases } from "../cleanup.ts";
+import { journalCases } from "../journal.ts";
 import { commandDriver, stallCases } from "../stalls.ts";
 import { execute, GO_MS_MAX, HAS_GO } from "./go.ts";
 
@@ -30,6 +31,7 @@ describe.skipIf(!HAS_GO)("Go's client (skipped where Go is not installed)", () =
 
   stallCases(() => commandDriver(driver));
   cleanupCases(() => commandDriver(driver));
+  journalCases(() => commandDriver(driver));
 });
 
 describe("whoever plays the scenarios", () => {

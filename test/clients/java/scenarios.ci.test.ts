@@ -2,6 +2,7 @@ import { beforeAll, describe, expect, it } from "vitest";
 import { play } from "../../../clients/conformance/src/play.ts";
 import { KINDS, readScenarios } from "../../../clients/conformance/src/scenario.ts";
 import { cleanupCases } from "../cleanup.ts";
+import { journalCases } from "../journal.ts";
 import type { LineDriver } from "../line-driver.ts";
 import { stallCases } from "../stalls.ts";
 import { build, HAS_JAVA, JAVA_MS_MAX, startDriver } from "./java.ts";
@@ -20,4 +21,5 @@ describe.skipIf(!HAS_JAVA)("Java's client", () => {
 
   stallCases(() => driver);
   cleanupCases(() => driver);
+  journalCases(() => driver);
 });

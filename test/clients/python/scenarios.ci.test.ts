@@ -2,6 +2,7 @@ import { beforeAll, describe, expect, it } from "vitest";
 import { play } from "../../../clients/conformance/src/play.ts";
 import { KINDS, readScenarios } from "../../../clients/conformance/src/scenario.ts";
 import { cleanupCases } from "../cleanup.ts";
+import { journalCases } from "../journal.ts";
 import type { LineDriver } from "../line-driver.ts";
 import { stallCases } from "../stalls.ts";
 import { PYTHON_MS_MAX, startDriver } from "./python.ts";
@@ -22,4 +23,5 @@ describe.each([
 
   stallCases(() => driver);
   cleanupCases(() => driver);
+  journalCases(() => driver);
 });

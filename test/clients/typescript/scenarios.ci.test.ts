@@ -3,6 +3,7 @@ import { play } from "../../../clients/conformance/src/play.ts";
 import { KINDS, readScenarios } from "../../../clients/conformance/src/scenario.ts";
 import { openOnceward } from "../../../clients/typescript/src/index.ts";
 import { cleanupCases } from "../cleanup.ts";
+import { journalCases } from "../journal.ts";
 import { commandDriver, stallCases } from "../stalls.ts";
 import { drive } from "./driver.ts";
 
@@ -12,3 +13,4 @@ it.each(readScenarios([...KINDS, "group", "lease", "consume"], "typescript"))("$
 
 stallCases(() => commandDriver(process.execPath, `${import.meta.dirname}/driver.ts`));
 cleanupCases(() => commandDriver(process.execPath, `${import.meta.dirname}/driver.ts`));
+journalCases(() => commandDriver(process.execPath, `${import.meta.dirname}/driver.ts`));
