@@ -16,3 +16,22 @@ export function throttledWarnings(logger: Logger): ThrottledWarn {
     logger.warn(fields, message);
   };
 }
+
+/**
+ * Like {@link throttledWarnings}, but a topic may come from a request. It logs only the first `topicsMax` topics of
+ * each minute, and remembers no others.
+ */
+export function limitedWarnings(logger: Logger, topicsMax: number): ThrottledWarn {
+  const logged = new Set<string>();
+  let startedAt = Number.NEGATIVE_INFINITY;
+  return (topic, fields, message) => {
+    const now = monotonicMs();
+    if (now - startedAt >= INTERVAL_MS) {
+      startedAt = now;
+      logged.clear();
+    }
+    if (logged.size >= topicsMax || logged.has(topic)) return;
+    logged.add(topic);
+    logger.warn(fields, message);
+  };
+}

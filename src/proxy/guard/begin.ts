@@ -51,15 +51,23 @@ export async function beginRequest(deps: ServiceDeps, keyed: KeyedRequest, calle
 
   // A scope can have several parts, such as a user and an account. Earlier versions hashed only the first.
   const oldAddress = scope.further === "" ? undefined : addressAt(hashScope({ first, further: "" }));
-  let begun = await beginAttempt(deps, attemptAt(0, oldAddress), caller);
-  for (let hop = 0; hop < HOPS_MAX && "response" in begun && begun.response.outcome === "MISMATCH"; hop++) {
+  let attempt = attemptAt(0, oldAddress);
+  let begun = await beginAttempt(deps, attempt, caller);
+  for (let hop = 0; hop < HOPS_MAX && isMismatch(begun); hop++) {
     const found = await getRecord(deps, addressOf(hop), caller);
     if ("error" in found) return found;
     const location = storedRedirect(found.response.record?.result);
     if (location === undefined) break;
-    if (leadsTo({ location, target })) begun = await beginAttempt(deps, attemptAt(hop + 1), caller);
+    if (!leadsTo({ location, target })) continue;
+    attempt = attemptAt(hop + 1);
+    begun = await beginAttempt(deps, attempt, caller);
   }
+  if ("response" in begun && isMismatch(begun)) deps.mistakes.warnOfMismatch(attempt.address, begun.response.record);
   return begun;
+}
+
+function isMismatch(begun: BeginResult): boolean {
+  return "response" in begun && begun.response.outcome === "MISMATCH";
 }
 
 /** Compares path and query. The host is ignored: behind a load balancer the public name is unknown. */

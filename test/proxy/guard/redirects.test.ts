@@ -1,5 +1,7 @@
 import { describe, expect, it, vi } from "vitest";
 import { OncewardError } from "../../../src/base/errors.ts";
+import { locationOf } from "../../../src/domain/address.ts";
+import { MISMATCH } from "../../../src/service/idempotency/mistakes.ts";
 import { guardedService } from "../../support/guarded.ts";
 
 function open(locations: Readonly<Record<string, string>>, status = 307) {
@@ -26,6 +28,17 @@ describe("a redirect that repeats the request", () => {
     expect([await status("/pay"), await status("/refund"), await status("/pay/?a=1")]).toEqual([307, 422, 422]);
     expect([await status("/pay/"), await status("/pay/", "b"), await status("/pay")]).toEqual([200, 422, 307]);
     expect(service.seen).toHaveLength(2);
+  });
+
+  it("is not logged as a reused key, unless the request is rejected", async () => {
+    const { guard } = await open({ "/pay": "/pay/" });
+    const begin = vi.spyOn(guard.deps.store, "begin");
+    expect((await guard.post("/pay", "k", { body: "a" })).status).toBe(200);
+    expect(guard.warnings).toEqual([]);
+    for (const path of ["/pay/", "/refund"]) expect((await guard.post(path, "k", { body: "b" })).status).toBe(422);
+    const [first, second] = new Set(begin.mock.calls.map(([at]) => locationOf(at).id));
+    const logged = guard.warnings.map((line) => JSON.parse(line));
+    expect(logged).toMatchObject([second, first].map((record) => ({ msg: MISMATCH, record, state: "SUCCEEDED" })));
   });
 
   it("is followed five times at most", async () => {

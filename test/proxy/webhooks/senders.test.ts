@@ -1,6 +1,7 @@
 import { gzipSync } from "node:zlib";
 import { isValidSlackRequest } from "@slack/bolt";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
+import { MISMATCH } from "../../../src/service/idempotency/mistakes.ts";
 import { onceward } from "../../cli/process.ts";
 import { RedisServer } from "../../support/redis-server.ts";
 import { deliverAll, openWebhookLab, sendNow, type WebhookLab } from "../../support/webhook-lab.ts";
@@ -68,6 +69,7 @@ describe("an event with several subscriptions", () => {
       expect(await deliverAll(lab, path, ...copies, ...copies)).toEqual([FIRST, FIRST, 200, 200]);
       expect(await deliverAll(lab, `${path}?version=other`, ...copies)).toEqual([200, 200]);
     }
+    expect(lab.logged.map(({ msg }) => msg)).not.toContain(MISMATCH);
   });
 
   it.each(["/newer", "/next"])("is delivered once per version when all copies race at %s", async (path) => {
