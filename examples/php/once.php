@@ -4,7 +4,7 @@
  * Runs a PostgreSQL transaction once per key, through onceward's JSON API. See docs/calling.md.
  *
  * Do not use it for an effect outside the database, such as a provider's charge: it retries after any exception, even
- * with HOLD, and so could charge twice. Follow examples/ruby/once.rb for that.
+ * with HOLD, and so could charge twice. Follow the caller in docs/calling.md for that.
  */
 
 declare(strict_types=1);

@@ -86,6 +86,9 @@ export const ELSEWHERE: Readonly<Record<string, readonly [test: string, blocks: 
   "docs/agents.md#an-ai-sdk-tool": ["test/docs/tools-and-jobs/recipes.long.test.ts", 1],
   "docs/queues.md#job-queues": ["test/docs/tools-and-jobs/recipes.long.test.ts", 1],
 
+  // A whole program that pays at a bank. Its test runs the block's text, with kills and timeouts, and counts transfers.
+  "docs/calling.md#any-other-language": ["test/docs/json-caller.ci.test.ts", 1],
+
   // An insert into the outbox. Its test runs the block's text, and counts rows and deliveries.
   "docs/workflows.md#publishing-an-event": ["test/docs/outbox.ci.test.ts", 3],
   "docs/outbox.md#quick-start": ["test/docs/outbox.ci.test.ts", 1],
