@@ -134,7 +134,7 @@ export const COMMANDS: readonly CommandEntry[] = [
   {
     name: "list",
     group: OPERATORS,
-    summary: "list or group the unfinished records of a namespace",
+    summary: "list unfinished records, or with a journal finished ones",
     load: async () => (await import("./commands/list/command.ts")).listCommand,
   },
   {
@@ -152,7 +152,7 @@ export const COMMANDS: readonly CommandEntry[] = [
   {
     name: "resolve",
     group: OPERATORS,
-    summary: "manually set the outcome of an unfinished record",
+    summary: "manually set or amend the outcome of a record",
     load: async () => (await import("./commands/resolve.ts")).resolveCommand,
   },
   {

@@ -71,7 +71,7 @@ it("the runbook recovers a workflow whose step was resolved without a result", S
   expect(await shell(resolve)).toContain(WARNING);
   await expect(call()).rejects.toMatchObject({ outcome: "resultGone" });
   const steps = stepsOf(page("docs/reference/records.md"), "stranded");
-  expect(steps).toHaveLength(3);
+  expect(steps).toHaveLength(2);
   for await (const { asked, printed, prints } of follow(steps, { listen, web: "" }))
     expectShown(printed, prints, asked);
   await call();
