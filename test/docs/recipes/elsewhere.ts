@@ -88,6 +88,7 @@ export const ELSEWHERE: Readonly<Record<string, readonly [test: string, blocks: 
 
   // A whole program that pays at a bank. Its test runs the block's text, with kills and timeouts, and counts transfers.
   "docs/calling.md#any-other-language": ["test/docs/json-caller.ci.test.ts", 1],
+  "docs/payouts.md#the-job": ["test/docs/payouts.ci.test.ts", 1],
 
   // An insert into the outbox. Its test runs the block's text, and counts rows and deliveries.
   "docs/workflows.md#publishing-an-event": ["test/docs/outbox.ci.test.ts", 3],
