@@ -84,7 +84,7 @@ it.each([35, 18])(
     const verifyCommand = commandsOf("verify")[0]?.command;
     const differences = async (): Promise<string[]> => {
       await sh(`${verifyCommand} --json > report.json`);
-    const report: { differences: { kind: string; key: string }[] } = JSON.parse(read("report.json"));
+      const report: { differences: { kind: string; key: string }[] } = JSON.parse(read("report.json"));
       return report.differences.map(({ kind, key }) => `${kind} ${key}`);
     };
 

@@ -57,6 +57,8 @@ interface DecisionOptions extends CallOptions {
 export interface ResolveOptions extends DecisionOptions {
   /** The outcome to store. `retry` means that the effect did not happen, so the next `begin` starts it. */
   readonly resolution: "succeeded" | "failed" | "retry";
+  /** Also replaces the outcome of a finished record. It needs `token`, and rejects `retry` and a stream. */
+  readonly amend?: boolean | undefined;
   /** The result that retries receive. Ignored with `retry`. */
   readonly result?: ResultInput | undefined;
   /**
@@ -104,7 +106,7 @@ export interface Admin {
   namespaces(options?: CallOptions & { readonly recount?: boolean }): Promise<readonly NamespaceSummary[]>;
   /** The operator actions of a namespace, the newest first. */
   audit(options?: AuditOptions): AsyncGenerator<AuditEntry, void>;
-  /** Sets the outcome of an unfinished record, after an operator has checked whether its effect happened. */
+  /** Sets or amends the outcome of a record, after an operator has checked whether its effect happened. */
   resolve(
     address: Address,
     options: ResolveOptions,

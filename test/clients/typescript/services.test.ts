@@ -132,6 +132,17 @@ describe("an operator", () => {
     expect(await client.admin.forget(address)).toEqual({ kind: "forgotten", record: undefined });
   });
 
+  it("amends a finished record, and callers get the new result", async () => {
+    const address = anAddress({ namespace: "amended" });
+    const { token } = await started(client, address);
+    await client.complete(address, { kind: "succeeded", token, result: { body: "old" } });
+    const decision = { resolution: "succeeded", token, result: { body: Buffer.from("new") } } as const;
+    expect(await client.admin.resolve(address, decision)).toEqual({ kind: "finished" });
+    expect(await client.admin.resolve(address, { ...decision, amend: true })).toEqual({ kind: "resolved" });
+    expect(await client.begin(address)).toMatchObject({ kind: "replay", record: { result: decision.result } });
+    expect(await client.complete(address, { kind: "succeeded", token })).toMatchObject({ kind: "fenced" });
+  });
+
   it("learns the sidecar's limits and what it has decided", async () => {
     const { storeKind, limits, topology } = await client.admin.serverInfo();
     expect([typeof storeKind, limits?.leaseMaxMs, topology?.shards[0]?.state]).toEqual([
