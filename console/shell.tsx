@@ -12,13 +12,13 @@ import { AuditPage } from "./pages/audit.tsx";
 import { CausesPage } from "./pages/causes.tsx";
 import { EventPage } from "./pages/event.tsx";
 import { FindPage } from "./pages/find.tsx";
+import { FinishedPage } from "./pages/finished.tsx";
 import { HealthPage } from "./pages/health.tsx";
 import { InboxPage } from "./pages/inbox.tsx";
 import { DeliveredPage, StalePage } from "./pages/kept.tsx";
 import { LeasesPage } from "./pages/leases.tsx";
 import { OverviewPage } from "./pages/overview.tsx";
 import { QueuePage } from "./pages/queue.tsx";
-import { ReconcilePage } from "./pages/reconcile/page.tsx";
 import { RecordPage } from "./pages/record.tsx";
 import { RecordsPage } from "./pages/records.tsx";
 import { RetriesPage } from "./pages/retries.tsx";
@@ -27,7 +27,7 @@ import { ActionHost } from "./ui/action.tsx";
 import { Badge } from "./ui/badge.tsx";
 import { Field, Form } from "./ui/form.tsx";
 import { Icon, type IconName } from "./ui/icon.tsx";
-import { Empty, Failure, Page } from "./ui/layout.tsx";
+import { Empty, Failure, Loaded, Page } from "./ui/layout.tsx";
 import { Text } from "./ui/text.tsx";
 
 type View = (props: { readonly params: Params }) => VNode;
@@ -37,9 +37,11 @@ const PAGES = new Map<string, readonly [view: View, section: string]>([
   ["", [OverviewPage, ""]],
   ["records", [RecordsPage, "records"]],
   ["causes", [CausesPage, "records"]],
+  ["finished", [FinishedPage, "records"]],
   ["find", [FindPage, "records"]],
   ["record", [RecordPage, "records"]],
-  ["reconcile", [ReconcilePage, "records"]],
+  ["reconcile", [lazy(async () => (await import("./pages/reconcile/page.tsx")).ReconcilePage), "records"]],
+  ["verify", [lazy(async () => (await import("./pages/reconcile/verify.tsx")).VerifyPage), "records"]],
   ["inbox", [InboxPage, "inbox"]],
   ["queue", [QueuePage, "inbox"]],
   ["delivered", [DeliveredPage, "inbox"]],
@@ -51,6 +53,14 @@ const PAGES = new Map<string, readonly [view: View, section: string]>([
   ["audit", [AuditPage, "audit"]],
   ["health", [HealthPage, "health"]],
 ]);
+
+/** A page whose code loads when it is first opened. */
+function lazy(load: () => Promise<View>): View {
+  return ({ params }) => {
+    const query = useQuery("page", load, "once");
+    return <Loaded query={query}>{(Shown) => <Shown params={params} />}</Loaded>;
+  };
+}
 
 function sectionsOf(
   session: Session,
@@ -149,7 +159,7 @@ function Identity(): VNode {
 }
 
 /** The pages whose parameters are a search, and not the name of something in one namespace. */
-const SEARCHES = ["find", "records", "causes", "audit"];
+const SEARCHES = ["find", "records", "causes", "finished", "audit"];
 
 function inNamespace(ns: string, section: string): string {
   const { page } = route.get();

@@ -14,10 +14,12 @@ import {
   addUnknown,
   awkward,
   flaws,
+  type Lab,
   launchChromium,
   openTab,
   pagesOf,
   settled,
+  stageStatement,
   startLab,
 } from "../test/console/lab.ts";
 import { ROOT } from "./support/run.ts";
@@ -31,6 +33,7 @@ const VIEWS = [
 /** The dialog that is opened on a page, by its button. */
 const DIALOGS: Readonly<Record<string, string>> = {
   record: "Mark succeeded…",
+  resolved: "Amend…",
   records: "Retry all…",
   queue: "Replay…",
 };
@@ -45,7 +48,7 @@ try {
 }
 
 async function takeSet(into: string, set: string): Promise<void> {
-  const lab = await startLab({}, { inbox: set !== "empty" });
+  const lab = await startLab(set === "empty" ? {} : { ONCEWARD_JOURNAL: "90d" }, { inbox: set !== "empty" });
   try {
     const text = set === "awkward" ? awkward : undefined;
     if (set !== "empty") await stageIncident(lab.call, text);
@@ -68,6 +71,7 @@ async function takeSet(into: string, set: string): Promise<void> {
       await page.keyboard.press("Escape");
     }
     if (set === "incident" || set === "awkward") await takeRun(page, lab.url, join(into, set));
+    if (set === "incident" || set === "awkward") await takeJournal(page, lab, join(into, set), text);
     report(set, problems);
   } finally {
     await lab.stop();
@@ -90,6 +94,32 @@ async function takeRun(page: Page, url: string, name: string): Promise<void> {
   await takeViews(page, `${name}-audit-with-run`);
 }
 
+/** Verifies a statement, amends one of its records, and lists a period with a hole. */
+async function takeJournal(page: Page, lab: Lab, name: string, text?: typeof awkward): Promise<void> {
+  const from = new Date().toISOString();
+  const buffer = Buffer.from(await stageStatement(lab.call, "transfer", text));
+  await page.goto(`${lab.url}#/verify?ns=payments&operation=transfer`);
+  await page.getByLabel("Export starts").fill(from);
+  await page.getByLabel("Export is complete until").fill(new Date().toISOString());
+  await page.getByLabel("Margin in minutes").fill("0");
+  await page.getByRole("button", { name: "Use this period" }).click();
+  await page.getByLabel("CSV file").setInputFiles({ name: "bank.csv", mimeType: "text/csv", buffer });
+  await page.getByLabel("Meaning of Status Returned").selectOption("failed");
+  await takeViews(page, `${name}-verification`, 4000);
+  await page.getByRole("link", { name: /^returned/ }).click();
+  await page.getByRole("button", { name: "Amend…" }).click();
+  await page.getByLabel("New state").selectOption("FAILED");
+  await page.getByLabel("Result", { exact: true }).selectOption("replace");
+  await page.getByLabel("New result").fill('{"returned": true}');
+  await page.getByLabel("Reason").fill("returned by the bank");
+  await takeViews(page, `${name}-amend-dialog`);
+  await page.getByRole("button", { name: "Amend", exact: true }).click();
+  await page.getByRole("button", { name: "Close" }).click();
+  await takeViews(page, `${name}-amended`);
+  await page.goto(`${lab.url}#/finished?ns=payments&operation=transfer&from=2020-01-01T00:00:00Z`);
+  await takeViews(page, `${name}-finished-with-hole`);
+}
+
 async function takeComparison(
   page: Page,
   name: string,
@@ -103,13 +133,13 @@ async function takeComparison(
   await takeViews(page, name);
 }
 
-async function takeViews(page: Page, name: string): Promise<void> {
+async function takeViews(page: Page, name: string, height = 1600): Promise<void> {
   for (const [width, colorScheme] of VIEWS) {
     await page.setViewportSize({ width, height: 844 });
     await page.emulateMedia({ colorScheme });
     await settled(page);
     const fullPage = !name.endsWith("dialog");
-    const clip = { x: 0, y: 0, width, height: 1600 };
+    const clip = { x: 0, y: 0, width, height };
     await page.screenshot({ path: `${name}-${width}-${colorScheme}.png`, fullPage, clip });
     report(`${name} ${width} ${colorScheme}`, await flaws(page));
   }

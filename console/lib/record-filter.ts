@@ -43,6 +43,21 @@ export function filterRequest({ ns, state, operation, error, older, group, key, 
   };
 }
 
+export function outcomesRequest({ ns, state, operation, key, from, to }: Params) {
+  const [finishedAfterMs, finishedBeforeMs] = [boundMs(from), boundMs(to)];
+  if (to && finishedBeforeMs <= finishedAfterMs) throw new Error("the period must end after it starts");
+  // The server rejects an invalid state.
+  const states = state ? [state.toUpperCase() as "SUCCEEDED" | "FAILED"] : [];
+  return {
+    namespace: ns,
+    states,
+    operation: operation || undefined,
+    keyContains: key,
+    finishedAfterMs,
+    finishedBeforeMs,
+  };
+}
+
 export function filterOptions({ ns, state, operation, error, older, group, key, from, to }: Params) {
   return {
     ...{ namespace: ns, state, operation, error, "older-than": older, "group-id": group },

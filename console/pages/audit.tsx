@@ -16,6 +16,7 @@ type Entry = Messages["AuditEntry"];
 
 const ACTIONS: Readonly<Record<string, string>> = {
   resolve: "Resolve",
+  amend: "Amend",
   forget: "Forget",
   run: "Bulk run",
   erase: "Erase",
@@ -63,18 +64,19 @@ const FILTERS: readonly Input[] = [
   { name: "subject", label: "Key, stream or resource", trim: true },
 ];
 
+function actionName(action: string, details: Entry["details"]): string {
+  const resolution = details.resolution?.toLowerCase();
+  if (resolution === undefined) return ACTIONS[action] ?? action;
+  if (action === "amend") return `Amend from ${details.was} to ${resolution}`;
+  return resolution === "retry" ? "Allow retry" : `Resolve as ${resolution}`;
+}
+
 export function actionLabel({ action, outcome, details }: Entry): string {
   if (action === "run") {
     const name = Object.hasOwn(RUN_NAMES, details.kind ?? "") ? RUN_NAMES[details.kind ?? ""] : "Bulk run";
     return outcome === "done" ? `${name}` : `${name} (${outcome === "requested" ? "unfinished" : outcome})`;
   }
-  const resolution = details.resolution?.toLowerCase();
-  const name =
-    resolution === undefined
-      ? (ACTIONS[action] ?? action)
-      : resolution === "retry"
-        ? "Allow retry"
-        : `Resolve as ${resolution}`;
+  const name = actionName(action, details);
   return outcome === "done" ? name : `${name} (${outcome.replaceAll("_", " ")})`;
 }
 
@@ -127,7 +129,7 @@ function Subject({ of: entry }: { readonly of: Entry }): VNode {
     );
   }
   if (action === "read_result" && key === "") return <>A list of records with checkpoint data</>;
-  const isRecord = ["resolve", "forget", "erase", "read_result"].includes(action);
+  const isRecord = ["resolve", "amend", "forget", "erase", "read_result"].includes(action);
   const name = <Text of={isRecord ? key : resource || operation || stream} code short />;
   const more = Object.entries({ ...(!isRecord && operation !== "" && { stream, key }), ...details }).filter(
     ([field, value]) => !HIDDEN_DETAILS.includes(field) && value !== "",

@@ -21,7 +21,7 @@ import { summaryOf, useSession } from "../lib/session.ts";
 import { ActionButton } from "../ui/action.tsx";
 import { Badge, lookOf, State } from "../ui/badge.tsx";
 import { ExportButton } from "../ui/export.tsx";
-import { Filters } from "../ui/form.tsx";
+import { Filters, type Input } from "../ui/form.tsx";
 import { Card, Empty, Loaded, Notice, Page, type Tab, Tabs } from "../ui/layout.tsx";
 import { type Column, PagedTable } from "../ui/table.tsx";
 import { Text, Time } from "../ui/text.tsx";
@@ -52,11 +52,23 @@ const LIST_COLUMNS = RECORD_COLUMNS.toSpliced(-1, 0, [
   ({ createdAt }) => <Time at={createdAt} ago />,
 ]);
 
-export function RecordLink({ of }: { readonly of: Messages["RecordAddress"] | undefined }): VNode {
+interface RecordLinkProps {
+  readonly of: Messages["RecordAddress"] | undefined;
+  readonly withStream?: boolean;
+}
+
+export function RecordLink({ of, withStream = false }: RecordLinkProps): VNode {
   return (
-    <a href={recordHref(of)}>
-      <Text of={of?.key} code short />
-    </a>
+    <>
+      <a href={recordHref(of)}>
+        <Text of={of?.key} code short />
+      </a>
+      {withStream && of?.stream && (
+        <small class="muted">
+          stream <Text of={of.stream} code short />
+        </small>
+      )}
+    </>
   );
 }
 
@@ -69,12 +81,17 @@ export function RecordsFrame({
   readonly children: ComponentChildren;
 }): VNode {
   const { page, params } = route.get();
-  const filter = page === "records" || page === "causes" ? filterParams(params) : {};
+  const shared = ["records", "causes", "finished"].includes(page)
+    ? { operation: params.operation, key: params.key }
+    : {};
+  const filter = page === "records" || page === "causes" ? filterParams(params) : shared;
   const tabs: readonly Tab[] = [
     ["Unfinished", href("records", filter), page === "records"],
     ["By cause", href("causes", filter), page === "causes"],
+    ["Finished", href("finished", shared), page === "finished"],
     ["Find a key", href("find"), page === "find"],
     ["Reconcile", href("reconcile", { operation: filter.operation }), page === "reconcile"],
+    ["Verify", href("verify", { operation: filter.operation }), page === "verify"],
   ];
   return (
     <Page
@@ -88,21 +105,23 @@ export function RecordsFrame({
   );
 }
 
-export function RecordFilters(): VNode {
+export function stateFilter(states: readonly string[]): Input {
+  const options = states.map((state) => [stateParam(state), lookOf(state)[0]] as const);
+  return { name: "state", label: "State", options: [["", "Any"], ...options] };
+}
+
+export function useOperationFilter(): Input {
   const operations = summaryOf(useSession())?.operations.filter((name) => name !== "") ?? [];
+  const options = operations.map((name) => [name, name] as const);
+  return { name: "operation", label: "Operation", options: [["", "Any"], ...options] };
+}
+
+export function RecordFilters(): VNode {
   return (
     <Filters
       inputs={[
-        {
-          name: "state",
-          label: "State",
-          options: [["", "Any"], ...UNFINISHED.map((state) => [stateParam(state), lookOf(state)[0]] as const)],
-        },
-        {
-          name: "operation",
-          label: "Operation",
-          options: [["", "Any"], ...operations.map((name) => [name, name] as const)],
-        },
+        stateFilter(UNFINISHED),
+        useOperationFilter(),
         {
           name: "older",
           label: "Unchanged for",
@@ -127,8 +146,8 @@ export function NoRecords({ params }: { readonly params: Params }): VNode {
   }
   return (
     <Empty title="No unfinished records">
-      Finished records are not listed. To look one up, <a href={href("find")}>find it by its key</a>. Deliveries of
-      events are in the <a href={href("inbox")}>inbox</a>.
+      For a finished record, <a href={href("finished")}>see the journal</a> or{" "}
+      <a href={href("find")}>find it by its key</a>. Deliveries of events are in the <a href={href("inbox")}>inbox</a>.
     </Empty>
   );
 }
@@ -151,7 +170,7 @@ const CSV_HEADER = [
   "held",
 ];
 
-async function* csvPages(params: Params, signal: AbortSignal): AsyncGenerator<string[][]> {
+async function* csvPages(params: Params, signal: AbortSignal): AsyncGenerator<string[][], void> {
   const read = (pageToken: string) => listRecords(params, { pageSize: 1000, pageToken }, signal);
   for await (const { records } of allPages(read)) {
     yield records.map((record) => {

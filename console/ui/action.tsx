@@ -46,10 +46,12 @@ export interface Action {
   readonly confirm: string;
   readonly danger?: boolean;
   readonly inputs?: readonly Input[];
+  /** A warning that depends on the values of `inputs`. */
+  readonly caution?: (values: Values) => string;
   /** Why the action cannot be confirmed with these values of `inputs`, if so. */
   readonly problem?: (values: Values) => string | undefined;
   /** Absent if no single command does the same. */
-  readonly command?: ((values: Values) => Command) | undefined;
+  readonly command?: ((values: Values) => Command | undefined) | undefined;
   readonly run?: Run;
   /** Runs again whenever one of the `inputs` changes. */
   readonly preview?: (values: Values, context: LoadContext<Preview>) => Promise<Preview>;
@@ -169,6 +171,7 @@ function Question({ action, error, onConfirm, onCancel }: QuestionProps): VNode 
   const [typed, setAudit] = useState(initialValues(auditInputs));
   const [reason, actor] = [typed.reason ?? "", typed.actor?.trim() ?? ""];
   const problem = action.problem?.(values);
+  const caution = action.caution?.(values);
   const preview = useQuery<Preview | undefined, Preview>(
     values,
     async (context) => action.preview?.(values, context),
@@ -192,6 +195,11 @@ function Question({ action, error, onConfirm, onCancel }: QuestionProps): VNode 
       {action.warning && <Notice tone="warn">{action.warning}</Notice>}
       {action.note}
       <Fields inputs={action.inputs ?? []} values={values} onChange={setValues} />
+      {caution && !problem && (
+        <div role="status">
+          <Notice tone="warn">{caution}</Notice>
+        </div>
+      )}
       {problem && (
         <div role="alert">
           <Notice tone="bad">{problem}</Notice>

@@ -5,11 +5,13 @@ import { counted, message } from "../lib/format.ts";
 import { Icon } from "./icon.tsx";
 import { Text } from "./text.tsx";
 
+/** Yields the rows a page at a time. If rows may be missing, the file's name says so. */
+export type ExportPages<End = { readonly isIncomplete: boolean }> = AsyncGenerator<string[][], End>;
+
 interface ExportProps {
   readonly name: string;
   readonly header: readonly string[];
-  /** Yields the rows a page at a time. */
-  readonly pages: (signal: AbortSignal) => AsyncIterable<string[][]>;
+  readonly pages: (signal: AbortSignal) => ExportPages | ExportPages<void>;
 }
 
 /** Downloads a whole list as CSV. A second click cancels. */
@@ -25,8 +27,10 @@ export function ExportButton({ name, header, pages }: ExportProps): VNode {
     setError(undefined);
     setCount(0);
     try {
-      for await (const page of pages(signal)) setCount(rows.push(...page) - 1);
-      downloadCsv(name, rows);
+      const reader = pages(signal);
+      let page = await reader.next();
+      for (; !page.done; page = await reader.next()) setCount(rows.push(...page.value) - 1);
+      downloadCsv(name, rows, page.value ?? {});
     } catch (thrown) {
       if (!signal.aborted) setError(thrown as Error);
     }

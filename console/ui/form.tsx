@@ -19,6 +19,8 @@ export interface Input {
   readonly type?: "password" | "textarea" | "time";
   /** Makes it a drop-down list. */
   readonly options?: readonly (readonly [value: string, label: string])[];
+  /** Among `Fields`, it is shown only while this is true of their values. */
+  readonly when?: (values: Values) => boolean;
 }
 
 export type Values = Readonly<Record<string, string>>;
@@ -98,9 +100,10 @@ interface FieldsProps {
 }
 
 export function Fields({ inputs, values, onChange }: FieldsProps): VNode {
+  const shown = inputs.filter(({ when }) => when?.(values) ?? true);
   return (
     <>
-      {inputs.map((input) => (
+      {shown.map((input) => (
         <Field
           key={input.name}
           input={input}

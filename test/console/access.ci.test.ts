@@ -10,7 +10,7 @@ import { openService } from "../support/guarded.ts";
 import { MAIN } from "../support/program.ts";
 import { accessFileText, ENTRIES, TOKENS } from "../support/secured.ts";
 import { freshFolder, spawnSidecar } from "../support/sidecar.ts";
-import { addUnknown, flaws, type Lab, launchChromium, openTab, startConsole, startLab } from "./lab.ts";
+import { addUnknown, finish, flaws, type Lab, launchChromium, openTab, startConsole, startLab } from "./lab.ts";
 import { User } from "./user.ts";
 
 const address = { namespace: "payments", operation: "charge", key: "bulk-0" };
@@ -54,7 +54,7 @@ beforeAll(async () => {
   [browser, open, readOnly, secured] = await Promise.all([
     launchChromium(),
     startLab({}, { inbox: false }),
-    startLab({ ONCEWARD_WEB_READ_ONLY: "true" }, { inbox: false }),
+    startLab({ ONCEWARD_WEB_READ_ONLY: "true", ONCEWARD_JOURNAL: "90d" }, { inbox: false }),
     startLab({ ONCEWARD_ACCESS: access }, { inbox: false, token: TOKENS.root }),
   ]);
   for (const lab of [open, readOnly, secured]) await addUnknown(lab.call, 2);
@@ -84,12 +84,17 @@ async function isIntact(lab: Lab): Promise<boolean> {
 }
 
 describe("the console's files", () => {
-  it("are under 100 kB compressed, and 25 kB more for the code that loads when an export is dropped", async () => {
-    const files = [...(await buildConsole()).files];
-    const sizeOf = (some: typeof files) => some.reduce((sum, [, bytes]) => sum + gzipSync(bytes).length, 0);
-    const onDrop = sizeOf(files.filter(([name]) => name.startsWith("reconcile-")));
-    expect(sizeOf(files) - onDrop).toBeLessThan(100_000);
-    expect(onDrop).toBeLessThan(25_000);
+  it("are under 100 kB compressed, and 50 kB more for the code that only Reconcile and Verify load", async () => {
+    const { files } = await buildConsole();
+    const common = new Set([...files.keys()].filter((name) => !name.endsWith(".js") || /^(main|plot)\b/.test(name)));
+    for (const name of common) {
+      const source = new TextDecoder().decode(files.get(name));
+      for (const [, imported = ""] of source.matchAll(/(?:from|import)"\.\/([^"]+)"/g)) common.add(imported);
+    }
+    const sizeOf = (names: Iterable<string>) =>
+      [...names].reduce((sum, name) => sum + gzipSync(files.get(name) ?? "").length, 0);
+    expect(sizeOf(common)).toBeLessThan(100_000);
+    expect(sizeOf(files.keys()) - sizeOf(common)).toBeLessThan(50_000);
   });
 
   it("are compressed, revalidated, and served with a strict policy", async () => {
@@ -176,6 +181,12 @@ describe.each(["the sidecar", "onceward console"])("served by %s", (server) => {
     await user.follow("bulk-0");
     await user.sees("Timeline");
     expect(await user.page.locator("[aria-haspopup]").count()).toBe(0);
+    await finish(readOnly.call, [{ ...address, key: `paid-${server}` }]);
+    await user.open("Records");
+    await user.follow(/^Finished$/);
+    await user.follow(`paid-${server}`);
+    await user.sees("Timeline");
+    expect(await user.page.locator("[aria-haspopup]").allInnerTexts()).toEqual(["Show result…"]);
   });
 });
 

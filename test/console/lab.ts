@@ -4,7 +4,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import axe from "axe-core";
 import { type Browser, type BrowserContextOptions, chromium, type Page } from "playwright-core";
-import { openOnceward } from "../../clients/typescript/src/index.ts";
+import { openOnceward, type RpcRequest } from "../../clients/typescript/src/index.ts";
 import type { CallSidecar } from "../../src/cli/sidecar.ts";
 import { openTargets } from "../../src/demo/incident-targets.ts";
 import { MAIN } from "../support/program.ts";
@@ -110,12 +110,51 @@ export async function addUnknown(call: CallSidecar, count: number, operation = "
   }
 }
 
+type Address = RpcRequest<"IdempotencyService/Begin">["address"];
+
+/** Runs the effect of each address, by default successfully. */
+export async function finish(
+  call: CallSidecar,
+  addresses: readonly Address[],
+  completion: Partial<RpcRequest<"IdempotencyService/Complete">> = {},
+): Promise<void> {
+  for (let from = 0; from < addresses.length; from += 500) {
+    const begun = addresses.slice(from, from + 500).map((address) => ({ address, leaseMs: 600_000 }));
+    const { items: results } = await call("IdempotencyService/BeginBatch", { items: begun });
+    const items = begun.map(({ address }, n) => {
+      const fencingToken = results[n]?.response?.attempt?.fencingToken;
+      return { address, fencingToken, kind: "SUCCEEDED", ...completion } as const;
+    });
+    await call("IdempotencyService/CompleteBatch", { items });
+  }
+}
+
+/** Adds records in the namespace `payments`. @returns a bank's statement with each kind of difference */
+export async function stageStatement(
+  call: CallSidecar,
+  operation: string,
+  text: (text: string, bytesMax: number) => string = (same) => same,
+): Promise<string> {
+  const at = (name: string) => ({ namespace: "payments", operation, key: text(name, 512) });
+  await finish(call, ["paid-1", "paid-2", "doubled", "rerun", "missing", "returned", "pending"].map(at));
+  await finish(call, [at("rejected")], { kind: "FAILED" });
+  await call("AdminService/Forget", { address: at("rerun") });
+  await finish(call, [at("rerun")]);
+  await call("IdempotencyService/Begin", { address: at("running"), leaseMs: 600_000 });
+  const paid = ["paid-1", "paid-2", "doubled", "doubled", "rerun", "=foreign", "rejected", "running"];
+  const rows = [...paid.map((name) => [name, "Paid"]), ["returned", "Returned"], ["pending", "Pending"]];
+  const lines = rows.map(([name = "", status]) => `"${at(name).key.replaceAll('"', '""')}",12.50,${status}`);
+  return ["Reference,Amount,Status", ...lines, ""].join("\n");
+}
+
 /** The URL fragment of every page, for an incident that was staged with `text`. */
 export function pagesOf(text: (text: string, bytesMax: number) => string = (same) => same): Record<string, string> {
   const pages: Record<string, readonly [page: string, params?: Record<string, string>]> = {
     overview: [""],
     ...Object.fromEntries(
-      ["records", "causes", "reconcile", "inbox", "leases", "retries", "audit", "health"].map((page) => [page, [page]]),
+      ["records", "causes", "finished", "reconcile", "verify", "inbox", "leases", "retries", "audit", "health"].map(
+        (page) => [page, [page]],
+      ),
     ),
     find: ["find", { key: text("order-1003", 512) }],
     record: ["record", { operation: text("charge", 128), key: text("order-1003", 512) }],

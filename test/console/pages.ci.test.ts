@@ -19,7 +19,7 @@ let lab: Lab;
 beforeAll(async () => {
   [browser, lab] = await Promise.all([
     launchChromium(),
-    startLab({ ONCEWARD_WEB_TRACE_URL: "https://traces.example/t/{trace_id}" }),
+    startLab({ ONCEWARD_JOURNAL: "90d", ONCEWARD_WEB_TRACE_URL: "https://traces.example/t/{trace_id}" }),
   ]);
   await stageIncident(lab.call, awkward);
 }, 180_000);
@@ -73,7 +73,8 @@ describe("with the longest texts, HTML and right-to-left text in every field", (
         await page.goto(lab.url + fragment);
         await settled(page);
         const text = await page.getByRole("main").innerText();
-        if (!["overview", "inbox", "health", "reconcile"].includes(name)) expect(text, name).toContain("<img src=x");
+        if (!["overview", "inbox", "health", "reconcile", "verify"].includes(name))
+          expect(text, name).toContain("<img src=x");
         expect(text, name).not.toContain("\u202e");
         expect(await page.locator('main img, main b, a:not([href^="#/"]), [role="alert"]').count(), name).toBe(0);
         expect(await flaws(page), name).toEqual([]);

@@ -1,4 +1,5 @@
 /** Operates the console as a person does: with the mouse, or with the keyboard alone. */
+import { readFileSync } from "node:fs";
 import type { Locator, Page } from "playwright-core";
 import { expect } from "vitest";
 
@@ -95,6 +96,12 @@ export class User {
 
   press(name: string, scope: Page | Locator = this.page): Promise<void> {
     return this.activate(scope.getByRole("button", { name, exact: true }));
+  }
+
+  /** Presses a button that saves a file. */
+  async download(button: string): Promise<{ readonly name: string; readonly text: string }> {
+    const [file] = await Promise.all([this.page.waitForEvent("download"), this.press(button)]);
+    return { name: file.suggestedFilename(), text: readFileSync(await file.path(), "utf8") };
   }
 
   async search(key: string): Promise<void> {

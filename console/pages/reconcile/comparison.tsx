@@ -14,8 +14,12 @@ import { Check, Problem } from "./controls.tsx";
 import { PeriodForm } from "./period.tsx";
 import { type ChosenFile, compare } from "./reading.ts";
 import { Report } from "./report.tsx";
-import { conditionsOf, NO_MARKS, Statuses } from "./statuses.tsx";
+import { ClearMarks, conditionsOf, NO_MARKS, Statuses } from "./statuses.tsx";
 import { withControls } from "./wording.ts";
+
+const ADVICE =
+  "A refunded charge still happened; leave the refund's own row undecided. " +
+  '"Only started" is for a value whose outcome follows in another row.';
 
 interface ComparisonProps {
   readonly records: readonly Seen[];
@@ -49,13 +53,19 @@ export function Comparison({ records, files, scope, options: given, onApplied }:
   const progress = typeof data === "object" ? undefined : (data ?? "Comparing…");
   return (
     <>
-      {report && <Statuses report={report} isStale={data !== report} marks={marks} onChange={setMarks} />}
-      {(report || retry.retryMissing) && <PeriodForm scope={scope} value={retry} onChange={setRetry} />}
-      {error && !report && marks !== NO_MARKS && (
-        <button type="button" class="button" onClick={() => setMarks(NO_MARKS)}>
-          Clear the meanings of the statuses
-        </button>
+      {report && (
+        <Statuses advice={ADVICE} report={report} isStale={data !== report} marks={marks} onChange={setMarks} />
       )}
+      {(report || retry.retryMissing) && (
+        <PeriodForm
+          title="Allow a retry of records without a row (optional)"
+          about="This is safe only if the export has every operation of that time, whatever its status."
+          scope={scope}
+          isInUse={retry.retryMissing !== undefined}
+          onChange={(next) => setRetry(next ? { retryMissing: next.period, margin: next.margin } : {})}
+        />
+      )}
+      {error && !report && <ClearMarks marks={marks} onChange={setMarks} />}
       {(onlyHeld || records.some(({ hold }) => hold === "NOT_HELD")) && (
         <Check checked={onlyHeld} onChange={setOnlyHeld}>
           Only held records

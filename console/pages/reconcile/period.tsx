@@ -1,8 +1,7 @@
-/** Asks for the period that the export covers, which allows a retry of the records without a row. */
+/** Asks for the period that the export covers. */
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
-import type { RetryOptions } from "../../../src/reconcile/evidence.ts";
-import { MARGIN_MS_DEFAULT, parsePeriod } from "../../../src/reconcile/period.ts";
+import { MARGIN_MS_DEFAULT, type Period, parsePeriod } from "../../../src/reconcile/period.ts";
 import { useKept } from "../../lib/kept.ts";
 import { Fields, Form, type Input, initialValues } from "../../ui/form.tsx";
 import { Card } from "../../ui/layout.tsx";
@@ -30,43 +29,47 @@ const INPUTS: readonly Input[] = [
     required: true,
     pattern: "\\d{1,5}",
     initial: String(MARGIN_MS_DEFAULT / MINUTE_MS),
-    hint: "How far within the period a record must be.",
+    hint: "How much earlier or later the provider may book an effect.",
   },
 ];
 
-export function PeriodForm({
-  scope,
-  value,
-  onChange,
-}: {
+export interface Covered {
+  readonly period: Period;
+  /** In milliseconds. */
+  readonly margin: number;
+}
+
+interface PeriodFormProps {
+  readonly title: string;
+  readonly about: string;
+  /** What was typed is kept for this title and scope. */
   readonly scope: string;
-  readonly value: RetryOptions;
-  readonly onChange: (value: RetryOptions) => void;
-}): VNode {
-  const [values, setValues] = useKept("reconcile period", scope, initialValues(INPUTS));
+  readonly isInUse: boolean;
+  readonly onChange: (value: Covered | undefined) => void;
+}
+
+export function PeriodForm({ title, about, scope, isInUse, onChange }: PeriodFormProps): VNode {
+  const [values, setValues] = useKept(title, scope, initialValues(INPUTS));
   const [problem, setProblem] = useState<string>();
   const submit = () => {
     const period = parsePeriod(`${values.from}..${values.to}`, Date.now());
     setProblem(typeof period === "string" ? period : undefined);
-    onChange(typeof period === "string" ? {} : { retryMissing: period, margin: Number(values.margin) * MINUTE_MS });
+    onChange(typeof period === "string" ? undefined : { period, margin: Number(values.margin) * MINUTE_MS });
   };
   return (
-    <Card
-      title="Allow a retry of records without a row (optional)"
-      about="This is safe only if the export has every operation of that time, whatever its status."
-    >
+    <Card title={title} about={about}>
       <Form class="stack padded" onSubmit={submit}>
         <div class="fields">
           {/* A period that is being edited is not in use. */}
-          <Fields inputs={INPUTS} values={values} onChange={(next) => [setValues(next), onChange({})]} />
+          <Fields inputs={INPUTS} values={values} onChange={(next) => [setValues(next), onChange(undefined)]} />
         </div>
         {problem && <Problem>{problem}</Problem>}
         <div class="buttons">
-          <button type="submit" class="button" disabled={value.retryMissing !== undefined}>
-            {value.retryMissing ? "This period is in use" : "Use this period"}
+          <button type="submit" class="button" disabled={isInUse}>
+            {isInUse ? "This period is in use" : "Use this period"}
           </button>
-          {value.retryMissing && (
-            <button type="button" class="button quiet" onClick={() => onChange({})}>
+          {isInUse && (
+            <button type="button" class="button quiet" onClick={() => onChange(undefined)}>
               Clear this period
             </button>
           )}

@@ -21,14 +21,22 @@ interface Subject {
   readonly files: readonly ChosenFile[];
 }
 
+/** The columns of the first file, with the number of rows in all files that name one of the records. */
+export type KeyColumns = readonly { readonly column: string; readonly matches: number }[];
+
 export interface Survey {
   /** The operation's unfinished records. One that changes after this listing is skipped by the run. */
   readonly records: readonly Seen[];
-  /** The columns of the first file, with the number of rows in all files that name one of the records. */
-  readonly columns: readonly { readonly column: string; readonly matches: number }[];
+  readonly columns: KeyColumns;
 }
 
 const library = () => import("../../../src/reconcile/reconcile.ts");
+
+export function checkSizes(files: readonly ChosenFile[]): void {
+  const large = files.find(({ file }) => file.size > FILE_BYTES_MAX)?.file;
+  if (large)
+    throw new Error(`${large.name}: the file is larger than 50 MB. Use onceward reconcile, which reads up to 1 GiB`);
+}
 
 export async function survey(
   { namespace, operation, files }: Subject,
@@ -36,16 +44,22 @@ export async function survey(
   context: LoadContext<string>,
 ): Promise<Survey> {
   const { signal, partial } = context;
-  const large = files.find(({ file }) => file.size > FILE_BYTES_MAX)?.file;
-  if (large)
-    throw new Error(`${large.name}: the file is larger than 50 MB. Use onceward reconcile, which reads up to 1 GiB`);
+  checkSizes(files);
   const onProgress = (count: number) => partial(`Listed ${counted(count, "record")}…`);
-  const [listed, { keyColumnsOf }] = await Promise.all([
-    listMatching({ ns: namespace, operation }, { signal, onProgress }),
-    library(),
-  ]);
+  const listed = await listMatching({ ns: namespace, operation }, { signal, onProgress });
   const records = listed.filter(({ address }) => address.operation === operation);
-  const perFile: Survey["columns"][] = [];
+  return { records, columns: await findKeys(records, files, options, context) };
+}
+
+export async function findKeys(
+  named: readonly Pick<Seen, "address">[],
+  files: readonly ChosenFile[],
+  options: KeyOptions,
+  context: LoadContext<string>,
+): Promise<KeyColumns> {
+  const { keyColumnsOf } = await library();
+  const records = named as readonly Seen[]; // only their addresses are read
+  const perFile: KeyColumns[] = [];
   for (const file of files) {
     // As in the comparison, a further file's header is one that has the key column.
     const keyColumn = perFile[0]?.toSorted((a, b) => b.matches - a.matches)[0]?.column;
@@ -53,7 +67,7 @@ export async function survey(
   }
   const matchesOf = (name: string) =>
     perFile.flat().reduce((sum, { column, matches }) => sum + (column === name ? matches : 0), 0);
-  return { records, columns: (perFile[0] ?? []).map(({ column }) => ({ column, matches: matchesOf(column) })) };
+  return (perFile[0] ?? []).map(({ column }) => ({ column, matches: matchesOf(column) }));
 }
 
 export async function compare(
@@ -80,7 +94,7 @@ export async function layoutsOf(
   return (await library()).layoutsOf(exported, keyColumn);
 }
 
-function exportFile({ file, ...layout }: ChosenFile, { signal, partial }: LoadContext<string>): ExportFile {
+export function exportFile({ file, ...layout }: ChosenFile, { signal, partial }: LoadContext<string>): ExportFile {
   // A browser does not read a file that has changed since it was chosen.
   const changed = () => Promise.reject(new Error(`${file.name}: the file has changed or is gone. Choose it again`));
   async function* bytes(): AsyncGenerator<Uint8Array> {

@@ -19,15 +19,14 @@ import { counted, formatCount, sentence } from "../../lib/format.ts";
 import { useSession } from "../../lib/session.ts";
 import { type Action, ActionButton } from "../../ui/action.tsx";
 import { Icon } from "../../ui/icon.tsx";
-import { Card, type Fact, Notice, Tile } from "../../ui/layout.tsx";
-import { type Column, Table } from "../../ui/table.tsx";
+import { type Fact, Notice, Tile } from "../../ui/layout.tsx";
+import type { Column } from "../../ui/table.tsx";
 import { Text } from "../../ui/text.tsx";
 import { RecordLink } from "../records.tsx";
 import { Problem } from "./controls.tsx";
+import { Part } from "./part.tsx";
 import type { ChosenFile } from "./reading.ts";
 import { withControls } from "./wording.ts";
-
-const ROWS_SHOWN_MAX = 20;
 
 interface ReportProps {
   readonly report: Reconciliation;
@@ -200,26 +199,6 @@ function applyAction(namespace: string, { report, files, options, onApplied }: O
         ({ done }) => sentence(summaryOf(done, ["resolved", "released"])),
       ).finally(onApplied),
   };
-}
-
-function Part<Row>({
-  title,
-  rows,
-  columns,
-}: {
-  readonly title: string;
-  readonly rows: readonly Row[];
-  readonly columns: readonly Column<Row>[];
-}): VNode | null {
-  if (rows.length === 0) return null;
-  return (
-    <Card
-      title={title}
-      about={rows.length > ROWS_SHOWN_MAX && `The first ${ROWS_SHOWN_MAX} are shown. The exported report has all.`}
-    >
-      <Table label={title} rows={rows.slice(0, ROWS_SHOWN_MAX)} columns={columns} id={(row) => row} />
-    </Card>
-  );
 }
 
 function reportRows({ found, failed, missing, undecided, repeated }: Reconciliation): string[][] {

@@ -3,7 +3,7 @@ import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import { onOneLine } from "../../../src/base/text.ts";
 import type { Conditions, Meaning } from "../../../src/reconcile/conditions.ts";
-import type { Reconciliation } from "../../../src/reconcile/reconcile.ts";
+import type { ReadExport } from "../../../src/reconcile/export-reader.ts";
 import type { ColumnValues, ValueCount } from "../../../src/reconcile/value-counts.ts";
 import { formatCount } from "../../lib/format.ts";
 import { Field, Form } from "../../ui/form.tsx";
@@ -20,9 +20,7 @@ const MEANINGS: Readonly<Record<Meaning, string>> = {
 };
 
 const ABOUT =
-  "A row happened if all its values did. It did not happen if one value says so and the others have a meaning. " +
-  "A refunded charge still happened; leave the refund's own row undecided. " +
-  '"Only started" is for a value whose outcome follows in another row.';
+  "A row happened if all its values did. It did not happen if one value says so and the others have a meaning.";
 
 export interface Marks {
   /** Has an undecided value only if the operator chose that. */
@@ -47,14 +45,16 @@ export function conditionsOf({ values, allSucceeded }: Marks): Conditions {
 }
 
 interface StatusesProps {
-  readonly report: Reconciliation;
+  /** How to mark refunds and other special rows. */
+  readonly advice: string;
+  readonly report: ReadExport;
   /** The report is from before the last change. */
   readonly isStale: boolean;
   readonly marks: Marks;
   readonly onChange: (marks: Marks) => void;
 }
 
-export function Statuses({ report, isStale, marks, onChange }: StatusesProps): VNode {
+export function Statuses({ advice, report, isStale, marks, onChange }: StatusesProps): VNode {
   const isShown = (one: ColumnValues) =>
     marks.columns.includes(one.column) || (!one.hasMore && report.statuses.some(({ column }) => column === one.column));
   const shown = report.columns.filter(isShown);
@@ -80,7 +80,7 @@ export function Statuses({ report, isStale, marks, onChange }: StatusesProps): V
     onChange({ ...marks, values, columns: [...new Set([...marks.columns, column])] });
   };
   return (
-    <Card title="What do the statuses mean?" about={ABOUT}>
+    <Card title="What do the statuses mean?" about={`${ABOUT} ${advice}`}>
       {shown.map(({ column, values }) => (
         <section key={column} class="statuses">
           <h3>
@@ -128,6 +128,16 @@ export function Statuses({ report, isStale, marks, onChange }: StatusesProps): V
         <AddColumn of={others} onAdd={(column) => onChange({ ...marks, columns: [...marks.columns, column] })} />
       </div>
     </Card>
+  );
+}
+
+/** For marks with which the files cannot be compared, so that there is no report to change them in. */
+export function ClearMarks({ marks, onChange }: Pick<StatusesProps, "marks" | "onChange">): VNode | null {
+  if (marks === NO_MARKS) return null;
+  return (
+    <button type="button" class="button" onClick={() => onChange(NO_MARKS)}>
+      Clear the meanings of the statuses
+    </button>
   );
 }
 

@@ -4,6 +4,9 @@ export const IGNORE_CASE = "The provider changes the letter case of keys";
 export const KEY_IN_TEXT = "The export has keys inside a text";
 
 const CONTROLS: readonly (readonly [option: string, control: string])[] = [
+  ["check --part, --key-in-text and", "check More options and"],
+  ["pass it as --key-column", "choose it as the key column"],
+  ["Pass the files of a longer period, or a shorter --margin", "Choose files of a longer period, or a shorter margin"],
   ["--key-in-text --ignore-case", `"${KEY_IN_TEXT}" and "${IGNORE_CASE}" under More options`],
   ["--key-in-text", `"${KEY_IN_TEXT}" under More options`],
   ["--ignore-case", `"${IGNORE_CASE}" under More options`],
@@ -12,5 +15,6 @@ const CONTROLS: readonly (readonly [option: string, control: string])[] = [
 ];
 
 export function withControls(note: string): string {
-  return CONTROLS.reduce((text, [option, control]) => text.replaceAll(option, control), note);
+  const withMargin = note.replace(/--margin (\d+)h/, (_, hours) => `a margin of ${hours * 60} minutes`);
+  return CONTROLS.reduce((text, [option, control]) => text.replaceAll(option, control), withMargin);
 }

@@ -1,0 +1,4 @@
+import { journalCases } from "./journal.cases.ts";
+
+// The long test has the other stores.
+journalCases("embedded");

@@ -1,0 +1,3 @@
+import { journalCases } from "./journal.cases.ts";
+
+journalCases("Redis shards", "Redis Cluster", "PostgreSQL");
