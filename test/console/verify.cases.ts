@@ -5,6 +5,7 @@ import { expect, it, onTestFinished } from "vitest";
 import { DIFFERENCES } from "../../src/reconcile/verify.ts";
 import { freshFolder } from "../support/sidecar.ts";
 import { awkward, finish, flaws, stageStatement } from "./lab.ts";
+import { hold } from "./misleading.cases.ts";
 import type { Office } from "./office.ts";
 import type { User } from "./user.ts";
 
@@ -122,6 +123,23 @@ export function verifyCases({ lab, signIn, run }: Office): void {
     const { name, rows } = await exported(user);
     expect(name).toBe("verification-incomplete.csv");
     expect(rows.map(({ kind }) => kind)).toEqual(["SUMMARY", "HOLE", ...Array(25).fill("UNCHECKED")]);
+  });
+
+  it("a success in the journal proves Reconcile's key column, and a wrong column cannot be confirmed", async () => {
+    const from = new Date().toISOString();
+    await finish(lab().call, [at("proven")("seller-paid")]);
+    await hold(lab(), "proven", ["seller-unknown"]);
+    const user = await signIn("operator", "reconcile", { operation: "proven" });
+    const confirmation = user.page.getByText("Every row about one of these records");
+    await user.chooseFiles({ "bank.csv": Buffer.from("Transfer,Reference,Status\ntr_100,seller-paid,Paid\n") });
+    await user.choose("Key column", "Transfer");
+    await usePeriod(user, from);
+    await user.sees("No row names the record that succeeded in the period");
+    expect(await confirmation.count()).toBe(0);
+    await user.choose("Key column", "Reference");
+    await user.sees("Will be allowed to retry", user.row("seller-unknown"));
+    await user.sees("Apply to 1 record…");
+    expect(await confirmation.count()).toBe(0);
   });
 
   it("a statement is not verified without a journal", async () => {

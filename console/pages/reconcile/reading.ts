@@ -4,7 +4,9 @@ import type { Seen } from "../../../src/reconcile/bulk.ts";
 import type { ExportFile } from "../../../src/reconcile/files.ts";
 import type { ReconcileOptions, Reconciliation } from "../../../src/reconcile/reconcile.ts";
 import type { KeyOptions } from "../../../src/reconcile/record-keys.ts";
+import type { Progress } from "../../../src/reconcile/verify-records.ts";
 import { listMatching } from "../../actions/bulk.tsx";
+import { call } from "../../lib/api.ts";
 import { counted, formatBytes } from "../../lib/format.ts";
 import type { LoadContext } from "../../lib/query.ts";
 
@@ -81,7 +83,12 @@ export async function compare(
     records,
     files.map((file) => exportFile(file, context)),
     options,
+    { call, ...progressOf(context) },
   );
+}
+
+export function progressOf({ signal, partial }: LoadContext<string>): Progress {
+  return { signal, onProgress: (text) => partial(`Comparing: ${text}…`) };
 }
 
 /** Undefined for a file that cannot be read. The survey reports why. */

@@ -2,7 +2,7 @@
 import type { VNode } from "preact";
 import { useRef, useState } from "preact/hooks";
 import { type Verification, type VerifyOptions, verify } from "../../../src/reconcile/verify.ts";
-import { type Progress, readHistories, type Scope } from "../../../src/reconcile/verify-records.ts";
+import { readHistories, type Scope } from "../../../src/reconcile/verify-records.ts";
 import { call } from "../../lib/api.ts";
 import { message } from "../../lib/format.ts";
 import { useKept } from "../../lib/kept.ts";
@@ -16,7 +16,7 @@ import { ChoiceCard, keyColumnOf, useChoice } from "./choice.tsx";
 import { Problem } from "./controls.tsx";
 import { CANNOT_VERIFY, Differences } from "./differences.tsx";
 import { type Covered, PeriodForm } from "./period.tsx";
-import { type ChosenFile, checkSizes, exportFile, findKeys } from "./reading.ts";
+import { type ChosenFile, checkSizes, exportFile, findKeys, progressOf } from "./reading.ts";
 import { ClearMarks, conditionsOf, NO_MARKS, Statuses } from "./statuses.tsx";
 import { withControls } from "./wording.ts";
 
@@ -24,10 +24,6 @@ const NO_KEY = "No column has the key of a record. Check the period, the operati
 const ADVICE =
   'Mark a returned payment as "Did not happen". "Only started" skips a row: use it if the outcome follows in ' +
   "another row, and for fees and other kinds of payments.";
-
-function progressOf({ signal, partial }: LoadContext<string>): Progress {
-  return { signal, onProgress: (text) => partial(`Comparing: ${text}…`) };
-}
 
 export function VerifyPage({ params }: { readonly params: Params }): VNode {
   const { namespace } = useSession();
