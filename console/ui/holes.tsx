@@ -5,7 +5,7 @@ import { formatLocalTime, sentence } from "../lib/format.ts";
 import { Notice } from "./layout.tsx";
 
 /** In the browser's time zone. */
-export function holeSentence({ reason, from, to }: JournalHole): string {
+function holeSentence({ reason, from, to }: JournalHole): string {
   return sentence(holeText({ reason, from: from && formatLocalTime(from), to: to && formatLocalTime(to) }));
 }
 
