@@ -7,7 +7,7 @@ export const UUID = /[\da-f]{8}(-?[\da-f]{4}){3}-?[\da-f]{12}/i;
 const NO_NUMBERS = new RegExp(String.raw`(?<!\d)(${UUID.source}|${DATE.source}|${TIME.source})(?!\d)`, "giu");
 /** With the commas around it: `4711,12,paid` is a row of a table with another separator, and not a German amount. */
 const DIGITS = /(?:(?<=\S),)?\d[\d.,'’]*(?:(?<=\d)|(?<=,)(?=\S))/g;
-const DECIMAL = /^(\d+[.,]\d+|\d{1,3}([.,'’])\d{3}(\2\d{3})*((?!\2)[.,]\d\d?)?)$/;
+const DECIMAL = /^(\d+\.\d+|\d+,\d\d?|\d{1,3}([.,'’])\d{3}(\2\d{3})*((?!\2)[.,]\d\d?)?)$/;
 const WHOLE = /(?<![a-z\d_])\d+(?![a-z\d_])/gi;
 
 /** `Order 17 of 30.11.2026, 19.99 EUR, ch_2` has only 17. */

@@ -463,6 +463,7 @@ describe("a key outside the key column", () => {
     ["4711", "Amount", 'paid,"1.00,4711",'],
     ["4711", "Amount", 'paid,"4711,12.50",'],
     ["4711", "Amount", 'paid,"4711,12,7",'],
+    ["4711", "Amount", 'paid,"1,4711",'],
     ["4711", "Amount", "paid,4711 9.50,"],
     ["19", "note", "paid,19.99,\npaid,Tea,\npaid,19,"],
   ])("prevents the release of %s, case %#", async (key, column, rows) => {

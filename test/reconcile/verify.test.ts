@@ -213,7 +213,7 @@ describe("a statement", () => {
   it("matches a record that finishes between the two lists", async () => {
     const [before, after] = [journalOf([{ key: "a", state: "IN_PROGRESS" }]), journalOf(["a"])];
     const call = ((rpc: never, request: object) =>
-      (before.seen.calls.length === 0 ? before : after).call(rpc, request, {})) as ReadCall;
+      (before.seen.calls.length === 0 ? before : after).call(rpc, request, {})) as unknown as ReadCall;
     expect(await verify(call, [fileOf(csv(["a,paid"]))], OPTIONS)).toMatchObject({ passed: true, matched: 1 });
   });
 });
