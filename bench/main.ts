@@ -59,6 +59,10 @@ async function runSuite(options: Options, deps: SuiteDeps): Promise<SuiteResult>
       const { postgres } = await import("./postgres/suite.ts");
       return postgres(options, deps);
     }
+    case "journal": {
+      const { journal } = await import("./journal/suite.ts");
+      return journal(options, deps);
+    }
     case "csv": {
       const { csv } = await import("./csv/suite.ts");
       return csv(options, deps);

@@ -18,6 +18,7 @@ const SUITES = [
   "outbox",
   "encryption",
   "csv",
+  "journal",
   "kafka",
   "overload",
   "soak",
@@ -111,6 +112,7 @@ npm run bench -- --against DIR [options]
                   counts; its disk use; the sidecar's memory; the inbox's latency;
                   --only accepts parts: ${POSTGRES_PARTS.join(", ")}
   csv             the CPU time of reconcile and list --csv at two sizes
+  journal         list and reconcile --verify by the journal's size; --only accepts stores: ${STORES.join(", ")}
   kafka           the Java Kafka adapter's throughput compared with no deduplication, and its memory by backlog
   overload        twice the peak rate for 20 s, and a burst, on every store and path (14 minutes); --only accepts
                   ${[...STORES, ...OVERLOAD_PATHS].join(", ")}
@@ -151,7 +153,7 @@ function minutes({ secondsMax }: RunSize): number {
 /** What `--only` chooses from. */
 function namesOf(suite: SuiteName): readonly string[] {
   if (suite === "inbox") return INBOX_PARTS;
-  if (suite === "outbox" || suite === "holds") return STORES;
+  if (suite === "outbox" || suite === "holds" || suite === "journal") return STORES;
   if (suite === "postgres") return POSTGRES_PARTS;
   if (suite === "growth") return GROWTH_PARTS;
   if (suite === "soak") return SOAK_STORES;
