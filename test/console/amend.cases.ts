@@ -30,13 +30,14 @@ export function amendCases({ lab, signIn, run }: Office): void {
     expect(await flaws(user.page)).toEqual([]);
     await user.confirm("Amend", "the bank paid it after all");
     await user.close("The record is amended. Retries now learn that it succeeded.");
+    await expect
+      .poll(() => user.page.locator(".step-head strong").allInnerTexts(), POLL)
+      .toEqual(["Attempt 1 failed permanently", "Amend from failed to succeeded"]);
+    // With an operator's token, this read would be in the timeline too.
     expect(await retry()).toMatchObject({
       outcome: "REPLAY",
       record: { state: "SUCCEEDED", result: { body: '{"id":"tr_2"}', contentType: "application/json" } },
     });
-    await expect
-      .poll(() => user.page.locator(".step-head strong").allInnerTexts(), POLL)
-      .toEqual(["Attempt 1 failed permanently", "Amend from failed to succeeded"]);
     await user.open("Audit");
     await user.choose("Action", "Amend");
     await user.sees("Amend from failed to succeeded", user.row("the bank paid it after all"));
