@@ -120,6 +120,7 @@ export function finishedCases({ lab, signIn, run }: Office): void {
 export function lossCases({ lab, signIn }: Office, shards: () => readonly RedisServer[]): void {
   it("a list without a period is marked after a shard has lost its data", async () => {
     await shards()[1]?.restartEmpty();
+    await expect.poll(async () => (await lab().call("AdminService/AcceptLoss", {})).shards, POLL).toHaveLength(1);
     const reasons = async () =>
       (await lab().call("AdminService/ListOutcomes", { namespace })).holes.map(({ reason }) => reason);
     await expect.poll(reasons, POLL).toContain("LOST");
