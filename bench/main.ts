@@ -51,6 +51,10 @@ async function runSuite(options: Options, deps: SuiteDeps): Promise<SuiteResult>
       const { outbox } = await import("./outbox/suite.ts");
       return outbox(options, deps);
     }
+    case "journal-writes": {
+      const { journalWrites } = await import("./journal-writes.ts");
+      return journalWrites(options, deps);
+    }
     case "encryption": {
       const { encryption } = await import("./encryption/suite.ts");
       return encryption(options, deps);

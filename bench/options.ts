@@ -17,6 +17,7 @@ const SUITES = [
   "inbox",
   "outbox",
   "encryption",
+  "journal-writes",
   "csv",
   "journal",
   "kafka",
@@ -46,6 +47,7 @@ export const SAVED_SUITES: readonly SuiteName[] = [
   "process",
   "postgres",
   "encryption",
+  "journal-writes",
   "outbox",
   "overload",
 ];
@@ -108,6 +110,7 @@ npm run bench -- --against DIR [options]
   outbox          the outbox's rates and delay beside Graphile Worker, and its time and memory with a large
                   backlog; accepts --against; --only accepts stores: ${STORES.join(", ")}
   encryption      the sidecar's CPU with and without encryption
+  journal-writes  the sidecar's CPU with and without a journal
   postgres        the PostgreSQL store's CPU beside INSERT … ON CONFLICT and UPDATE, and with the two largest record
                   counts; its disk use; the sidecar's memory; the inbox's latency;
                   --only accepts parts: ${POSTGRES_PARTS.join(", ")}
@@ -214,7 +217,7 @@ export function readOptions(args: readonly string[]): Options | undefined {
 function sizeOf(suite: SuiteName, builds: boolean, quick = false): RunSize {
   if (builds) return quick ? AGAINST_QUICK : AGAINST;
   if (quick) return QUICK;
-  if (suite === "latency" || suite === "encryption") return LATENCY;
+  if (suite === "latency" || suite === "encryption" || suite === "journal-writes") return LATENCY;
   if (suite === "guard") return GUARD;
   if (suite === "outbox") return OUTBOX;
   return suite === "kafka" ? KAFKA : FULL;

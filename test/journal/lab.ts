@@ -23,7 +23,7 @@ export const STORES = {
   async postgres() {
     const server = await PostgresServer.start({ settings: ["fsync = off"] });
     onTestFinished(() => server.remove());
-    return server.url();
+    return server.url(await server.newDatabase());
   },
 };
 export type StoreName = keyof typeof STORES;

@@ -47,7 +47,7 @@ describe.each(ALL_STORES)("the journal on the store %s", { timeout: 180_000 }, (
     });
     await call("AdminService/Resolve", { address, resolution: "RETRY", reason: "again" });
     await call("AdminService/Resolve", { address, resolution: "FAILED", reason: "closed account" });
-    await call("AdminService/Erase", { address });
+    await call("AdminService/Erase", { address, reason: "a request" });
 
     const all = await keysIn(sidecar);
     expect([all.length, new Set(all).size]).toEqual([2503, 2503]);

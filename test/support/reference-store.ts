@@ -1,6 +1,7 @@
 import { type EpochUs, epochMs, epochUs, fencingToken, toEpochMs } from "../../src/base/units.ts";
 import { locationOf, type RecordAddress, type StreamAddress, streamLocationOf } from "../../src/domain/address.ts";
 import { type Loss, withLoss } from "../../src/domain/loss.ts";
+import { rowOfDecision } from "../../src/domain/operator/journal.ts";
 import { isFinished, isPresent, type StoredRecord } from "../../src/domain/record.ts";
 import { DEFAULT_FORMAT, type StoreFormat } from "../../src/domain/store-format.ts";
 import type { Stream } from "../../src/domain/stream.ts";
@@ -130,10 +131,9 @@ class ReferenceStore extends TransitionStore implements IdempotencyStore {
     const before = this.#entries.get(id);
     const streamContext = streamId && { recordId: id, stream: this.#streams.get(streamId) };
     const moment = { ...this.#moment(), ...(streamContext && { streamContext }) };
-    const { outcome, write, lastToken, stream, duplicate, audit, journal } = decide(
-      reducedIfDue(before?.record, toEpochMs(moment.nowUs)),
-      moment,
-    );
+    const decision = decide(reducedIfDue(before?.record, toEpochMs(moment.nowUs)), moment);
+    const { outcome, write, lastToken, stream, duplicate, audit } = decision;
+    const journal = rowOfDecision(decision, id);
     if (audit !== undefined) void this.indexes.audit(0, audit);
     if (journal !== undefined) {
       const { index, row } = journal;

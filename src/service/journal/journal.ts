@@ -9,8 +9,6 @@ import { DEFAULT_NAMESPACE, JOURNAL_NAMESPACES_MAX } from "../../base/limits.ts"
 import { runAfter, within } from "../../base/wait.ts";
 import { policiesOf, showJournal } from "../../config/settings.ts";
 import { STORE_TRAITS } from "../../config/store-setting.ts";
-import type { RecordAddress } from "../../domain/address.ts";
-import type { CompleteCommand } from "../../domain/complete.ts";
 import { LEASE_NAMESPACE_PREFIX } from "../../domain/lease.ts";
 import { isOn, type Switch } from "../../domain/operator/journal-marks.ts";
 import type { IdempotencyStore } from "../../store/port.ts";
@@ -66,11 +64,20 @@ export class Journal {
 
   /** The store with a journal. Every caller that finishes a record goes through these calls. */
   wrap(store: IdempotencyStore): IdempotencyStore {
-    const withRow = (at: RecordAddress, command: CompleteCommand): CompleteCommand =>
-      this.#writesRow(at.namespace) ? { ...command, journal: true } : command;
-    const complete: IdempotencyStore["complete"] = (at, command) => store.complete(at, withRow(at, command));
-    const completeMany: IdempotencyStore["completeMany"] = (calls) =>
-      store.completeMany(calls.map(({ at, command }) => ({ at, command: withRow(at, command) })));
+    const complete: IdempotencyStore["complete"] = (at, command) => {
+      command.journal = this.#writesRow(at.namespace);
+      return store.complete(at, command);
+    };
+    const completeMany: IdempotencyStore["completeMany"] = (calls) => {
+      let namespace: string | undefined;
+      let writesRow = false;
+      for (const { at, command } of calls) {
+        if (at.namespace !== namespace) writesRow = this.#writesRow(at.namespace);
+        namespace = at.namespace;
+        command.journal = writesRow;
+      }
+      return store.completeMany(calls);
+    };
     const finishing: Pick<IdempotencyStore, "complete" | "completeMany" | "resolve"> = {
       complete: (at, command) => this.#firstRead()?.then(() => complete(at, command)) ?? complete(at, command),
       completeMany: (calls) => this.#firstRead()?.then(() => completeMany(calls)) ?? completeMany(calls),

@@ -7,7 +7,7 @@ import { packOrdering } from "../format/sections.ts";
 import { unpackStream } from "../format/stream.ts";
 import { describeSlot, type SequenceStore } from "../port.ts";
 import type { Argument } from "../redis-client/encoded.ts";
-import { auditCall, type RowCall } from "./indexes.ts";
+import { auditCall, type AuditCall } from "./indexes.ts";
 import {
   outcomeIn,
   type ReplySource,
@@ -81,7 +81,7 @@ export class RedisSequences implements SequenceStore {
     script: "advance" | "reset" | "stream-status",
     at: StreamAddress,
     args: Argument[],
-    extraKeys: RowCall["keys"] = () => [],
+    extraKeys: AuditCall["keys"] = () => [],
   ): Promise<StreamReply> {
     const location = streamLocationOf(at);
     const shard = this.#shards.shardOf(location.slot);
