@@ -1,4 +1,5 @@
 import { describe, expect, it } from "vitest";
+import { MISMATCH } from "../../../src/service/idempotency/mistakes.ts";
 import { type OpenLab, ORDERS, POLL } from "./lab.ts";
 
 export function enqueueCases(open: OpenLab): void {
@@ -9,6 +10,7 @@ export function enqueueCases(open: OpenLab): void {
       expect(outcomes.map(({ kind }) => kind).sort()).toEqual(["accepted", "duplicate"]);
       const other = lab.client().enqueue("orders", "k 🎉", "other", { namespace: lab.namespace });
       await expect(other).rejects.toMatchObject({ code: "ALREADY_EXISTS", reason: "MISMATCH", outcomeUnknown: false });
+      expect(lab.logged.filter(({ msg }) => msg === MISMATCH)).toMatchObject([{ record: outcomes[0].eventId }]);
       await lab.settle();
       expect(await lab.enqueue("k 🎉")).toEqual({ kind: "duplicate", eventId: outcomes[0].eventId });
       await lab.settle();
