@@ -4,14 +4,14 @@ import { describeMachine, machineLines } from "../machine.ts";
 import type { Options } from "../options.ts";
 import { startServer } from "../postgres/subjects.ts";
 import { resultsOf } from "../results.ts";
+import type { SuiteDeps, SuiteResult } from "../suite.ts";
+import { BUNDLE, buildBundle } from "../support/bundle.ts";
+import { ratio, table, whole } from "../table.ts";
 import { runRounds } from "./run.ts";
 import { startVariants } from "./running-variants.ts";
 import { relativeCpu, summarize } from "./summary.ts";
 import { storeOf, type Variant, variantsNamed } from "./variants.ts";
 import { describeWarmUp, warmUpAll } from "./warm-up.ts";
-import type { SuiteDeps, SuiteResult } from "../suite.ts";
-import { BUNDLE, buildBundle } from "../support/bundle.ts";
-import { ratio, table, whole } from "../table.ts";
 
 const LOOPS = 64;
 

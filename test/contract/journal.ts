@@ -18,7 +18,7 @@ import { FROM_US } from "./stored.ts";
 import { ROOT } from "./tree.ts";
 
 export const JOURNALS = join(import.meta.dirname, "stored-journals");
-export const namespace = "payouts";
+const namespace = "payouts";
 
 const START = FROM_US / 1000;
 const MARKS: readonly Mark[] = [

@@ -84,10 +84,13 @@ describe.each(ALL_STORES)("the journal of the store %s", SLOW, (name) => {
     const first = await readySidecar(from, JOURNAL);
     await started(first);
     const token = await pay(first, "po-1");
+    // A backup ends at the last write of its idlest shard.
+    await runEffects(first, 100);
     await first.stop();
     await copy(from, older);
     const second = await readySidecar(from);
     await amend(second, "po-1", token);
+    const amendedAt = Date.now();
     await second.stop();
     await copy(from, newer);
     await copy(older, to);
@@ -100,8 +103,10 @@ describe.each(ALL_STORES)("the journal of the store %s", SLOW, (name) => {
     for (const store of [to, from]) {
       const sidecar = await readySidecar(store);
       expect(await stateOf(sidecar, "po-1")).toBe("FAILED returned");
-      expect((await readJournal(sidecar)).outcomes).toMatchObject([{ state: "FAILED", ending: "AMENDED" }]);
-      if (store === from) expect(await reasonsIn(sidecar)).toEqual(["NOT_STARTED"]);
+      expect((await readJournal(sidecar, { keyContains: "po-" })).outcomes).toMatchObject([
+        { state: "FAILED", ending: "AMENDED" },
+      ]);
+      if (store === from) expect(await reasonsIn(sidecar, { finishedBeforeMs: amendedAt })).toEqual(["NOT_STARTED"]);
     }
   });
 

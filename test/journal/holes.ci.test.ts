@@ -107,7 +107,7 @@ describe.each(ALL_STORES)("the journal on the store %s", SLOW, (name) => {
 });
 
 describe.each(SHARED_STORES)("the journal on the shared store %s", SLOW, (name) => {
-  it("has the rows of a running replica without the setting, and a hole only where the latest release pays", async () => {
+  it("has the rows of a replica without the setting, and a hole only where the latest release pays", async () => {
     const store = await STORES[name]();
     const follower = await readySidecar(store);
     const sidecar = await readySidecar(
@@ -188,13 +188,14 @@ describe("the journal on Redis", SLOW, () => {
     await expect.poll(() => client.zcard("onceward:index:journal:default"), POLL).toBe(0);
   });
 
-  it("fails a listing while a shard is down, and shows what a new replica without the setting did meanwhile", async () => {
+  it("fails a listing while a shard is down, and shows when a new replica could not read the setting", async () => {
     const [a, b] = [await redis(), await redis()];
     const store = `a=${a.url()},b=${b.url()}`;
     const sidecar = await readySidecar(store, JOURNAL);
     const finishedAfterMs = await started(sidecar);
     await a.stop();
-    const follower = await readySidecar(store);
+    const follower = await sidecarOn(store);
+    await expect.poll(follower.readiness, POLL).toMatch(/^200 /);
     const addresses = Array.from({ length: 40 }, (_, n) => ({ key: `k${n}` }));
     const begin = () =>
       follower.call("IdempotencyService/BeginBatch", {

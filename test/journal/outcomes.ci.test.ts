@@ -20,7 +20,11 @@ async function upstream(): Promise<string> {
 describe.each(ALL_STORES)("the journal on the store %s", { timeout: 180_000 }, (name) => {
   it("has one row for each way to finish a record, and pages, filters and prints them", async () => {
     const guard = { ONCEWARD_HTTP_LISTEN: "127.0.0.1:0", ONCEWARD_HTTP_UPSTREAM: await upstream() };
-    const choices = { ONCEWARD_HTTP_NAMESPACE: "default", ONCEWARD_HTTP_SCOPE: "shared", ONCEWARD_HTTP_RETRY_ON: "none" };
+    const choices = {
+      ONCEWARD_HTTP_NAMESPACE: "default",
+      ONCEWARD_HTTP_SCOPE: "shared",
+      ONCEWARD_HTTP_RETRY_ON: "none",
+    };
     const sidecar = await readySidecar(await STORES[name](), { ...JOURNAL, ...guard, ...choices });
     const { call } = sidecar;
     await published(sidecar);

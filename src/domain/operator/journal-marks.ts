@@ -2,43 +2,45 @@
  * Marks say which periods a journal covers. Each is a row of JSON in one index of the store, so their fields are stored
  * data. Times are in ms.
  */
-import * as z from "zod";
 import { TOMBSTONE_MS_MAX } from "../../base/limits.ts";
 
-const REASON = z.enum(["NOT_STARTED", "OFF", "EXPIRED", "LOST", "NOT_WRITTEN"]);
-const namespace = z.string();
-const PERIOD = { from: z.int(), to: z.int() };
-
-const MARK = z.discriminatedUnion("kind", [
-  /** A change of the setting; `keepMs` is 0 for `off`. If it is on, every sidecar writes rows from `from` on. */
-  z.object({ kind: z.literal("switch"), namespace, at: z.int(), keepMs: z.int(), from: z.int() }),
-  z.object({ kind: z.literal("hole"), namespace, reason: REASON, ...PERIOD }),
-  /** A gap window of the store, which forgets it long before the journal may. */
-  z.object({ kind: z.literal("lost"), ...PERIOD }),
-  /** Records of a merged store finished in this period, and it had a journal only in the namespaces of `except`. */
-  z.object({ kind: z.literal("merged"), ...PERIOD, except: z.array(namespace) }),
-  /** A merged store's journal covers this period, in which this store had no data yet. */
-  z.object({ kind: z.literal("covered"), namespace, ...PERIOD, keepMs: z.int() }),
-]);
-
-export type Mark = z.output<typeof MARK>;
-export type Switch = Extract<Mark, { kind: "switch" }>;
-
-/** A period in which the journal may lack outcomes. `from` may be 0, and `to` infinite. */
-export interface Hole {
-  readonly reason: z.output<typeof REASON>;
+interface Period {
   readonly from: number;
   readonly to: number;
 }
 
+/** A period in which the journal may lack outcomes. `from` may be 0, and `to` infinite. */
+export interface Hole extends Period {
+  readonly reason: "NOT_STARTED" | "OFF" | "EXPIRED" | "LOST" | "NOT_WRITTEN";
+}
+
+/** A change of the setting; `keepMs` is 0 for `off`. If it is on, every sidecar writes rows from `from` on. */
+export interface Switch {
+  readonly kind: "switch";
+  readonly namespace: string;
+  readonly at: number;
+  readonly keepMs: number;
+  readonly from: number;
+}
+
+export type Mark =
+  | Switch
+  | ({ readonly kind: "hole"; readonly namespace: string } & Hole)
+  /** A gap window of the store, which forgets it long before the journal may. */
+  | ({ readonly kind: "lost" } & Period)
+  /** Records of a merged store finished in this period, and it had a journal only in the namespaces of `except`. */
+  | ({ readonly kind: "merged"; readonly except: readonly string[] } & Period)
+  /** A merged store's journal covers this period, in which this store had no data yet. */
+  | ({ readonly kind: "covered"; readonly namespace: string; readonly keepMs: number } & Period);
+
+const KINDS: readonly string[] = ["switch", "hole", "lost", "merged", "covered"] satisfies Mark["kind"][];
+/** In the order in which they are stored, so that equal marks are one row. */
+const FIELDS = ["kind", "namespace", "reason", "at", "keepMs", "to", "from", "except"];
+
 /** The row of a mark, and the prefix of the rows that it replaces. A merge moves the start of a loss, not its end. */
 export function markRow(mark: Mark): { readonly row: string; readonly replaces: string } {
-  if (mark.kind !== "lost") {
-    const row = JSON.stringify(MARK.parse(mark));
-    return { row, replaces: row };
-  }
-  const replaces = `{"kind":"lost","to":${mark.to},`;
-  return { row: `${replaces}"from":${mark.from}}`, replaces };
+  const row = JSON.stringify(mark, FIELDS);
+  return { row, replaces: mark.kind === "lost" ? row.slice(0, row.indexOf('"from"')) : row };
 }
 
 /** The marks of a store. */
@@ -54,7 +56,7 @@ export class Marks {
 
   /** Leaves out the kinds of a later version. */
   static fromRows(rows: readonly string[]): Marks {
-    return new Marks(rows.flatMap((row) => MARK.safeParse(JSON.parse(row)).data ?? []));
+    return new Marks(rows.map((row): Mark => JSON.parse(row)).filter(({ kind }) => KINDS.includes(kind)));
   }
 
   /** The namespaces that may have rows. */
@@ -138,7 +140,7 @@ function holesOfSwitches(switches: readonly Switch[]): Hole[] {
   return open === undefined ? holes : [...holes, { ...open, to: Infinity }];
 }
 
-function withoutCovered(holes: readonly Hole[], covered: Omit<Hole, "reason">): Hole[] {
+function withoutCovered(holes: readonly Hole[], covered: Period): Hole[] {
   return holes.flatMap((hole) => {
     if (hole.reason !== "NOT_STARTED" || covered.to <= covered.from) return [hole];
     const before = { ...hole, to: Math.min(hole.to, covered.from) };

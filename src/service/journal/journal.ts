@@ -111,7 +111,7 @@ export class Journal {
     await within(Promise.all([saved, this.#upkeep.close()]), WAIT_MS);
   }
 
-  /** After a restart, callers retry their Completes as soon as the store is reached. Undefined once the marks are read. */
+  /** Callers retry their Completes as soon as a new sidecar reaches the store. Undefined once the marks are read. */
   #firstRead(): Promise<unknown> | undefined {
     return this.#readAt === -Infinity ? within(this.#refreshQuietly(), FIRST_READ_MS) : undefined;
   }

@@ -7,7 +7,7 @@ import { packOrdering } from "../format/sections.ts";
 import { unpackStream } from "../format/stream.ts";
 import { describeSlot, type SequenceStore } from "../port.ts";
 import type { Argument } from "../redis-client/encoded.ts";
-import { auditCall, type AuditCall } from "./indexes.ts";
+import { type AuditCall, auditCall } from "./indexes.ts";
 import {
   outcomeIn,
   type ReplySource,

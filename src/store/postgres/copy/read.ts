@@ -118,7 +118,8 @@ export async function* readIndexRows(query: Query): AsyncGenerator<Page> {
 export async function* readJournalRows(query: Query, since?: string): AsyncGenerator<Page> {
   const step = since === undefined ? BLOCKS.all : BLOCKS.changed;
   for (let block = 0, end = await blockCount(query, "index_rows"); block < end; block += step) {
-    const sql = `SELECT * FROM onceward.index_rows WHERE ${inBlocks(block, step)} AND ${IS_JOURNAL} ${writtenSince(since)}`;
+    const sql = `SELECT * FROM onceward.index_rows
+      WHERE ${inBlocks(block, step)} AND ${IS_JOURNAL} ${writtenSince(since)}`;
     const rows = await query<IndexRow>(sql);
     for (let at = 0; at < rows.length; at += JOURNAL_ROWS_PER_PAGE) {
       yield { items: rows.slice(at, at + JOURNAL_ROWS_PER_PAGE).map(rowItemOf) };
