@@ -12,6 +12,8 @@ export interface Conditions {
   readonly startedWhere?: Pairs | undefined;
   /** Values that leave their row undecided, even a plain word for success. */
   readonly undecidedWhere?: Pairs | undefined;
+  /** Values of other kinds of rows, such as credits. A verification skips such a row unless it names a record. */
+  readonly otherWhere?: Pairs | undefined;
   /** No column without a condition is a status. */
   readonly allSucceeded?: boolean | undefined;
 }

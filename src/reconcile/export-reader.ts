@@ -71,7 +71,7 @@ export class ExportReader {
         const { number } = csvRow;
         if (this.#hasSeveralFiles && this.repeated.isInEarlierFile(row.cells, number)) return;
         const records = add(row, this.placeOf(name, number));
-        this.#hasNamedRow ||= row.meaning !== "undecided" && row.key.trim() !== "";
+        this.#hasNamedRow ||= row.isOther || (row.meaning !== "undecided" && row.key.trim() !== "");
         if (!row.isCutOff) countValues(row.cells, records);
       };
     });
@@ -129,8 +129,8 @@ export class ExportReader {
 
   /** True if a row can count as happened with this folded value, although `where` does not name its column. */
   #passes(column: string, value: string): boolean {
-    const { where = [], undecidedWhere = [], allSucceeded } = this.#options;
-    const isUndecided = undecidedWhere.some(
+    const { where = [], undecidedWhere = [], otherWhere = [], allSucceeded } = this.#options;
+    const isUndecided = [...undecidedWhere, ...otherWhere].some(
       (pair) => foldedName(pair[0]) === foldedName(column) && foldedValue(pair[1]) === value,
     );
     if (isUndecided || this.#isSelecting(column)) return false;

@@ -2,7 +2,7 @@
 
 import stripAnsi from "strip-ansi";
 import { CsvError, type CsvRow, columnIndex } from "../csv/read.ts";
-import { type Conditions, foldedValue, type Meaning, type NamedValues, rowMeaning } from "./conditions.ts";
+import { type Conditions, foldedValue, type Meaning, type NamedValues, type Pairs, rowMeaning } from "./conditions.ts";
 import { isAlwaysStatus, isNoStatus, isPlainSuccess, roleOf } from "./status-columns.ts";
 
 /** An invalid byte, or appended UTF-16, which has a NUL before a letter. NULs that only pad a cell are valid. */
@@ -22,6 +22,8 @@ export interface ExportRow {
   readonly key: string;
   readonly result: string;
   readonly meaning: Meaning;
+  /** It has a value of `otherWhere`, and so is undecided. */
+  readonly isOther: boolean;
   /** The file ends within this row, so its cells may be incomplete. */
   readonly isCutOff: boolean;
 }
@@ -39,6 +41,7 @@ export class ExportRows {
   /** True if `where` names no column that is known as a status or a type. Then any other column may be one. */
   readonly isUnsure: boolean;
   readonly #undecided: readonly (readonly [index: number, value: string])[];
+  readonly #other: readonly (readonly [index: number, value: string])[];
   readonly #result: number | undefined;
   readonly #meaningOf: (values: readonly string[]) => Meaning;
   /** By a row's meaning: the columns without a condition that could contradict it. */
@@ -54,8 +57,10 @@ export class ExportRows {
     this.#result = columns.resultColumn === undefined ? undefined : columnIndex(header, columns.resultColumn);
     this.namedIndexes = named.map(({ column }) => columnIndex(header, column));
     this.#meaningOf = rowMeaning(named);
-    const { undecidedWhere = [] } = columns;
-    this.#undecided = undecidedWhere.map(([column, value]) => [columnIndex(header, column), foldedValue(value)]);
+    const placed = (pairs: Pairs = []) =>
+      pairs.map(([column, value]) => [columnIndex(header, column), foldedValue(value)] as const);
+    this.#other = placed(columns.otherWhere);
+    this.#undecided = [...placed(columns.undecidedWhere), ...this.#other];
     const roles = header.map(roleOf);
     const selecting = this.namedIndexes.filter((_, at) => named[at]?.happened.size);
     const lacksRole = (index: number, indexes: readonly number[]) =>
@@ -104,12 +109,14 @@ export class ExportRows {
       throw new CsvError(`row ${number}, column "${header[index]}" is not UTF-8 text: save the file as CSV UTF-8`);
     };
     const values = this.namedIndexes.map((index) => foldedValue(cellAt(index)));
-    const isUndecided = this.#undecided.some(([index, value]) => foldedValue(cells[index] ?? "") === value);
+    const has = ([index, value]: readonly [number, string]) => foldedValue(cells[index] ?? "") === value;
+    const isUndecided = this.#undecided.some(has);
     return {
       cells,
       key: cellAt(keyIndex),
       result: this.#result === undefined ? "" : stripAnsi(cellAt(this.#result)),
       meaning: isUndecided ? "undecided" : this.#meaningOf(values),
+      isOther: isUndecided && this.#other.some(has),
       isCutOff: !isTerminated && cells.length < header.length,
     };
   }

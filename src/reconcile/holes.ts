@@ -30,7 +30,8 @@ export function holeText({ reason, from, to }: JournalHole): string {
 }
 
 /** True if the hole only shows where the journal begins. A listing without a start is complete despite it. */
-export function isJournalStart({ reason, to }: JournalHole, period: ListedPeriod): boolean {
+export function isJournalStart({ reason, from, to }: JournalHole, period: ListedPeriod): boolean {
+  if (from !== undefined) return false;
   if (period.finishedAfterMs || to === undefined || (reason !== "NOT_STARTED" && reason !== "EXPIRED")) return false;
   return !period.finishedBeforeMs || Date.parse(to) < period.finishedBeforeMs;
 }

@@ -4,6 +4,7 @@
  */
 import stripAnsi from "strip-ansi";
 import type { Doubt, Subject } from "./changed-keys.ts";
+import { CutReferences } from "./cut-references.ts";
 import { detached } from "./files.ts";
 import { FirstVisits } from "./first-visits.ts";
 import { KeyFilter } from "./key-filter.ts";
@@ -29,6 +30,7 @@ export class Mentions {
   readonly #keys: ReadonlySet<string>;
   readonly #lengths: readonly number[];
   readonly #shortKeys: ShortKeys;
+  readonly #references: CutReferences;
   /** Lacks the short numbers, whose digits most rows have inside an amount or a date. */
   readonly #filter = new KeyFilter();
   readonly #visits = new FirstVisits<Subject>();
@@ -45,6 +47,7 @@ export class Mentions {
     this.#similar = similar;
     this.#keys = new Set(subjects.flatMap(({ forms }) => keysOf(forms)));
     this.#shortKeys = new ShortKeys(this.#keys);
+    this.#references = new CutReferences(subjects);
     this.#inSkippedNumbers = new SpreadsheetKeys(this.#keys);
     this.#lengths = [...new Set([...this.#keys].map(({ length }) => length))];
     for (const key of this.#keys) if (!SHORT_NUMBER.test(key)) this.#filter.add(key, key.length);
@@ -60,6 +63,7 @@ export class Mentions {
       const note = `row ${at + 1} of ${file} has this key, but ${role}. Check the header row`;
       const keep = (found: string | Subject) => this.#inSkipped.has(found) || this.#inSkipped.set(found, { note });
       const text = stripAnsi(line);
+      this.#references.add({ cells: [text], place: `row ${at + 1} of ${file}`, owners: [], hasFailed: false });
       for (const one of new Set([line, text, text.replaceAll('""', '"')])) this.#find(one, keep);
       this.#similar.findInside(text, (subjects, how) => {
         if (how === "same" || how === "longer") for (const subject of this.#visits.of(subjects, this)) keep(subject);
@@ -85,6 +89,7 @@ export class Mentions {
   addRow(row: SearchedRow): void {
     const { cells, place } = row;
     this.#shortKeys.add(row);
+    this.#references.add(row);
     const texts = this.#joiner === undefined ? cells : [cells.join(this.#joiner)];
     for (let at = 0; at < texts.length; at++) {
       if (texts[at] === this.#above[at]) continue;
@@ -113,7 +118,8 @@ export class Mentions {
     const keys = keysOf(subject.forms);
     const skipped = [...keys, subject].map((one) => this.#inSkipped.get(one));
     const inRows = subject.hasRow ? [] : keys.map((key) => this.#inRows.get(key));
-    return [...skipped, ...inRows].find((doubt) => doubt !== undefined) ?? this.#shortKeys.doubt(subject);
+    const found = [...skipped, ...inRows].find((doubt) => doubt !== undefined);
+    return found ?? this.#shortKeys.doubt(subject) ?? this.#references.doubt(subject);
   }
 
   #find(text: string, found: (key: string) => void): void {

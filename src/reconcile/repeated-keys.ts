@@ -22,15 +22,26 @@ export class RepeatedKeys {
   #last = 0;
   readonly #firstByKey = new FirstRows();
   readonly #firstByCells = new FirstRows();
+  /** Of the current file. `copies` counts the further copies of a row, by its first number. */
+  #inFile = { firstByCells: new FirstRows(), copies: new Map<number, number>() };
   readonly #repeated = new Map<number, RepeatedKey>();
 
   startFile(name: string): void {
     this.#files.push({ name, offset: this.#last });
+    this.#inFile = { firstByCells: new FirstRows(), copies: new Map() };
   }
 
-  /** True if an earlier file has the same row, as happens when the periods of two exports overlap. */
+  /**
+   * True if an earlier file has the same row, as happens when the periods of two exports overlap. A row counts as often
+   * as the file that has it most often says: two equal rows of one file are two payments.
+   */
   isInEarlierFile(cells: readonly string[], row: number): boolean {
-    return this.#firstByCells.add(cells.join("\0"), this.#numberOf(row)) <= (this.#files.at(-1)?.offset ?? 0);
+    const { firstByCells, copies } = this.#inFile;
+    const text = cells.join("\0");
+    const first = firstByCells.add(text, row);
+    const copy = first === row ? 0 : (copies.get(first) ?? 0) + 1;
+    if (copy > 0) copies.set(first, copy);
+    return this.#firstByCells.add(`${copy}\0${text}`, this.#numberOf(row)) <= (this.#files.at(-1)?.offset ?? 0);
   }
 
   add(key: string, row: number, isUnfinished: boolean): void {

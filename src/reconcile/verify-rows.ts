@@ -9,12 +9,14 @@ import { detached, type ExportFile } from "./files.ts";
 import { FirstVisits } from "./first-visits.ts";
 import { append, KeyIndex, type KeyOptions, namesOf, newFormsOf, SHORT_NUMBER } from "./record-keys.ts";
 import { isErrorValue, isScientific, unwrapped } from "./spreadsheet.ts";
+import { roleOf } from "./status-columns.ts";
 import type { History } from "./verify-records.ts";
 import type { RowCounts } from "./verify-verdict.ts";
 
 /** Limits the memory. So many rows without a record are a mistake in the options. */
 const STRAY_ROWS_MAX = 100_000;
 const CELL_SHOWN_MAX = 512;
+const OTHER_KIND = "a row of another kind has this key, so it may be a return";
 const ANY_SEPARATOR = new RegExp(`[${Object.values(SEPARATORS).join("")}]`);
 
 export interface Row {
@@ -48,6 +50,7 @@ export class StatementRows {
   readonly #index: KeyIndex<Subject>;
   readonly #options: Columns;
   readonly #visits = new FirstVisits<Subject>();
+  readonly #started = new Map<Subject, Map<string, { count: number; last: string }>>();
   #strayRows = 0;
 
   constructor(histories: readonly History[], options: Columns & KeyOptions, hasSeveralFiles: boolean) {
@@ -81,6 +84,16 @@ export class StatementRows {
     });
   }
 
+  /** After the last file: a try without an outcome may be a second payment. */
+  addOpenTries(): void {
+    for (const [subject, byValue] of this.#started) {
+      const tries = [...byValue.values()].reduce((most, one) => (one.count > most.count ? one : most));
+      if (tries.count <= Math.max(1, subject.rows.length)) continue;
+      const note = `${tries.count} tries were started, but fewer rows have an outcome`;
+      subject.rows.push({ place: tries.last, meaning: "undecided", note });
+    }
+  }
+
   /** After the last file. */
   settled(row: Row): Row {
     const cell = row.empty?.find((one) => this.reader.counts(one));
@@ -99,7 +112,8 @@ export class StatementRows {
     const isTotal = !hasKey && row.meaning === "undecided" && rows.namedCells(row).every(({ value }) => value === "");
     const cell = () => detached(unwrapped(row.key).slice(0, CELL_SHOWN_MAX));
     if (isFooter || isTotal) this.#addHidden(row.cells.join("\t"), place, "has neither a key nor a status");
-    else if (row.meaning === "started") return items;
+    else if (row.isOther && items.length === 0) return items;
+    else if (row.meaning === "started") this.#addStarted(items, rows.namedCells(row), place);
     else if (items.length > 1) {
       for (const subject of this.#visits.of(items, this)) subject.isAmbiguous = true;
       const note = `the key matches ${items.length} records`;
@@ -112,11 +126,23 @@ export class StatementRows {
     return items;
   }
 
+  /** One try may have several rows, such as `received` and `sent`, so each value is counted by itself. */
+  #addStarted(items: readonly Subject[], cells: readonly Cell[], place: Place): void {
+    const [subject] = items;
+    if (subject === undefined || items.length > 1) return;
+    const byValue = this.#started.get(subject) ?? new Map();
+    const value = cells.map((cell) => foldedValue(cell.value)).join("\0");
+    byValue.set(detached(value), { count: (byValue.get(value)?.count ?? 0) + 1, last: place.text });
+    this.#started.set(subject, byValue);
+  }
+
   #rowOf(row: ExportRow, rows: ExportRows, place: Place): Row {
+    if (row.isOther) return { place: place.text, meaning: "undecided", note: OTHER_KIND };
     const unexplained = rows.unexplainedCells(row);
     this.reader.addUnexplained(unexplained);
     const mayBeHarmless = rows.isUnsure && row.meaning === "happened";
-    const against = mayBeHarmless ? unexplained.find(({ value }) => value !== "") : unexplained[0];
+    const counted = mayBeHarmless ? unexplained.filter(({ value }) => value !== "") : unexplained;
+    const against = counted.find(({ column }) => roleOf(column) !== undefined) ?? counted[0];
     if (against !== undefined)
       return { place: place.text, meaning: "undecided", note: unexplainedNote(against, place) };
     if (row.meaning === "happened" || row.meaning === "failed") {

@@ -1,5 +1,5 @@
 /** Decides whether the rows of one key agree with its records. */
-import type { Period } from "./period.ts";
+import { MARGIN_MS_DEFAULT, type Period } from "./period.ts";
 import { isFinished, type Known } from "./verify-records.ts";
 
 /** In the order of a report. `next` is for the CLI and the console alike. */
@@ -34,7 +34,7 @@ export const DIFFERENCES = {
     title: "Undecided",
     next:
       "Give each status value a meaning, and check the remaining rows with the provider. " +
-      'Rows that count as "only started" are skipped, so use that for other kinds of payments too.',
+      "To skip fees and incoming payments, name their values with --other-where.",
   },
 } as const;
 
@@ -68,8 +68,8 @@ export function verdictOf(known: readonly Known[], rows: RowCounts, period: Peri
   const [success] = successes;
   if (happened > 0) return success === undefined ? failureVerdict(known, failed) : successVerdict(known, failed);
   if (success === undefined) return { kind: failed > 0 && unfinished === undefined ? "matched" : "other" };
-  // The time in which the provider may have booked the effect.
-  const needs = { from: success.createdAt - margin, to: success.finishedAt + margin };
+  // The time in which the provider may have booked the effect. Only its clock can make that earlier than the attempt.
+  const needs = { from: success.createdAt - Math.min(margin, MARGIN_MS_DEFAULT), to: success.finishedAt + margin };
   // Only another attempt can have succeeded after the period.
   if (failed > 0 && (needs.to <= period.to || failed > otherAttempts(known))) return { kind: "ROW_FAILED", note: "" };
   if (period.from <= needs.from && needs.to <= period.to) return { kind: "NO_ROW", note: "" };

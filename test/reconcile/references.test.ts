@@ -54,6 +54,33 @@ describe("the start of a key", () => {
     expect((await compare([key], file, { ...TRUSTING, ...options })).undecided).toEqual([key]);
   });
 
+  it("is never missing inside a text, whatever surrounds it", async () => {
+    const uuid = "0b9a7c52-6f1e-4d3a-9c47-5e2f8a1d6b30";
+    const around = fc.constantFrom("ACME LTD % BGC", "EREF+%KREF+NONREF", "/EREF/%/REMI/x", "SVWZ+%", "Payout-% May");
+    const cases = fc.record({
+      around,
+      length: fc.integer({ min: 8, max: 35 }),
+      isOwn: fc.boolean(),
+      isKey: fc.boolean(),
+    });
+    const property = fc.property(cases, fc.boolean(), async ({ around, length, isOwn, isKey }, keyInText) => {
+      const text = around.replace("%", (isOwn ? uuid : sent(uuid)).slice(0, length));
+      const file = `key,status,note\n${isKey ? `${text},paid,x` : `x,paid,${text.toUpperCase()}`}\n`;
+      expect((await compare([uuid, "unpaid"], file, { ...TRUSTING, keyInText })).missing, file).toEqual(["unpaid"]);
+    });
+    await fc.assert(property, { numRuns: 200 });
+    const joined = paid(`20270110${sent("k").slice(0, 18)}EREF`);
+    expect((await compare(["k"], joined, TRUSTING)).undecided).toEqual(["k"]);
+  });
+
+  it("does not count in a whole UUID that shares it, or in the record's own failed row", async () => {
+    const [held, other] = ["0194f2a1-7c00-7a10-8b11-000000000001", "0194f2a1-7c00-7b22-9c33-ffffffffffff"];
+    expect((await compare([held], paid(other), TRUSTING)).missing).toEqual([held]);
+    const failed = `key,status,note\n${sent("k").slice(0, 18)},failed,Ref ${sent("k").slice(0, 18)}\n`;
+    const options = { ...TRUSTING, failedWhere: [["status", "failed"]] } as const;
+    expect((await compare(["k"], failed, options)).undecided).toEqual([]);
+  });
+
   it("is another key if it only lacks digits of a counter, and the column has longer cells", async () => {
     expect((await compare(["seller-17"], paid("seller-1", "seller-18"), TRUSTING)).missing).toEqual(["seller-17"]);
   });

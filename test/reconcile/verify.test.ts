@@ -87,6 +87,48 @@ describe("a key", () => {
     expect((await single([{ attempts: 2 }], "failed", options)).kinds).toEqual(["NO_ROW k"]);
   });
 
+  it("with more started tries than outcomes is undecided", async () => {
+    const options = {
+      startedWhere: [
+        ["status", "received"],
+        ["status", "sent"],
+      ],
+    } as const;
+    expect(await single([{}], "received sent paid", options)).toMatchObject({ passed: true, matched: 2 });
+    expect((await single([{}], "received paid received", options)).kinds).toEqual(["UNDECIDED k"]);
+  });
+
+  it("in a row of another kind is undecided, and other such rows are skipped", async () => {
+    const options = { otherWhere: [["status", "credit"]] } as const;
+    expect(await run(["k"], csv(["k,paid", "a customer,credit", ",credit"]), options)).toMatchObject({ passed: true });
+    expect((await single([{}], "paid credit", options)).differences).toMatchObject([
+      { kind: "UNDECIDED", key: "k", note: expect.stringContaining("may be a return") },
+    ]);
+  });
+
+  it("that one of two overlapping files has twice is repeated", async () => {
+    const [once, twice] = [csv(["k,paid"]), csv(["k,paid", "k,paid"])];
+    expect(await run(["k"], [once, once])).toMatchObject({ passed: true });
+    for (const files of [
+      [once, twice],
+      [twice, once],
+      [twice, twice],
+    ]) {
+      expect((await run(["k"], files)).differences).toMatchObject([{ kind: "REPEATED", note: "2 rows happened" }]);
+    }
+  });
+
+  it("is missing soon after the period's start, however late the bank books", async () => {
+    const options = { margin: 6 * HOUR };
+    expect((await single([{ created: DAY.from + HOUR }], "", options)).kinds).toEqual(["NO_ROW k"]);
+  });
+
+  it("whose status has no meaning yet names that column", async () => {
+    const options = { where: [], failedWhere: [] };
+    const { differences } = await run(["k"], "key,payee,status\nk,A Ltd,gebucht 2\n", options);
+    expect(differences[0]?.note).toContain("status");
+  });
+
   it("that a bank books late gets the margin that matches it", async () => {
     expect((await single([EARLIER], "paid")).differences[0]?.note).toMatch(/succeeded at .* needs --margin 36h$/);
     expect(await single([EARLIER], "paid", { margin: 36 * HOUR })).toMatchObject({ passed: true, matched: 2 });

@@ -145,6 +145,7 @@ function applyAction(namespace: string, { report, files, options, onApplied }: O
     "Did not happen": options.failedWhere,
     "Only started": options.startedWhere,
     Undecided: options.undecidedWhere,
+    "Another kind": options.otherWhere,
   };
   const isChosen = files.some(({ headerRow, separator }) => headerRow ?? separator);
   const period = options.retryMissing && periodText(options.retryMissing);
@@ -177,6 +178,7 @@ function applyAction(namespace: string, { report, files, options, onApplied }: O
         "failed-where": pairs(options.failedWhere),
         "started-where": pairs(options.startedWhere),
         "undecided-where": pairs(options.undecidedWhere),
+        "other-where": pairs(options.otherWhere),
         "all-succeeded": options.allSucceeded,
         "retry-missing": period,
         margin: period !== undefined && options.margin !== undefined && `${options.margin / 1000}s`,

@@ -2,7 +2,7 @@
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import { onOneLine } from "../../../src/base/text.ts";
-import type { Conditions, Meaning } from "../../../src/reconcile/conditions.ts";
+import type { Conditions, Meaning as RowMeaning } from "../../../src/reconcile/conditions.ts";
 import type { ReadExport } from "../../../src/reconcile/export-reader.ts";
 import type { ColumnValues, ValueCount } from "../../../src/reconcile/value-counts.ts";
 import { formatCount } from "../../lib/format.ts";
@@ -12,11 +12,14 @@ import { Table } from "../../ui/table.tsx";
 import { Text } from "../../ui/text.tsx";
 import { Check } from "./controls.tsx";
 
+type Meaning = RowMeaning | "other";
+
 const MEANINGS: Readonly<Record<Meaning, string>> = {
   undecided: "Undecided",
   happened: "Happened",
   failed: "Did not happen",
   started: "Only started",
+  other: "Another kind",
 };
 
 const ABOUT =
@@ -40,6 +43,7 @@ export function conditionsOf({ values, allSucceeded }: Marks): Conditions {
     failedWhere: pairs("failed"),
     startedWhere: pairs("started"),
     undecidedWhere: pairs("undecided"),
+    otherWhere: pairs("other"),
     allSucceeded,
   };
 }

@@ -22,8 +22,8 @@ import { withControls } from "./wording.ts";
 
 const NO_KEY = "No column has the key of a record. Check the period, the operation, the header row and the separator.";
 const ADVICE =
-  'Mark a returned payment as "Did not happen". "Only started" skips a row: use it if the outcome follows in ' +
-  "another row, and for fees and other kinds of payments.";
+  'Mark a returned payment as "Did not happen", and a row whose outcome follows in another as "Only started". ' +
+  '"Another kind" skips fees and incoming payments, unless they have the key of a record.';
 
 export function VerifyPage({ params }: { readonly params: Params }): VNode {
   const { namespace } = useSession();
