@@ -71,6 +71,7 @@ for (const [name, openStore] of Object.entries(STORES)) {
     async function start(): Promise<void> {
       sidecar = await startProcess({
         ONCEWARD_STORE: store,
+        ONCEWARD_JOURNAL: "90d",
         ONCEWARD_REDIS_COMMAND_TIMEOUT: "30s",
         ONCEWARD_POSTGRES_TIMEOUT: "30s",
         ONCEWARD_CONFIG: files.write("settings.yaml", JSON.stringify(SETTINGS)),
@@ -182,6 +183,15 @@ for (const [name, openStore] of Object.entries(STORES)) {
       expect(await cli("begin order-2 -o charge")).toMatch(/^REPLAY.*private/s);
       expect(await cli("erase order-2 -o charge --reason request")).toMatch(/^ERASED/);
       expect(await cli("begin order-2 -o charge")).toMatch(/^REPLAY(?!.*private)/s);
+    });
+
+    it("amends a finished record, and lists it from the journal", async () => {
+      const { token } = labels(await cli("begin po-1 -o payout"));
+      await cli(`complete po-1 -o payout --token ${token} --succeeded`);
+      expect(await cli(`resolve po-1 -o payout --amend --token ${token} --failed --reason returned`)).toMatch(
+        /^RESOLVED/,
+      );
+      expect(await cli("list -o payout --state failed")).toMatch(/^po-1 +payout +FAILED +AMENDED/m);
     });
 
     it("writes a backup that another sidecar can merge", async () => {

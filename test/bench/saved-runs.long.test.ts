@@ -19,6 +19,7 @@ describe("a saved run", () => {
   it.each([
     ["latency", MANUAL],
     ["encryption", RESULTS],
+    ["journal-writes", RESULTS],
     ["outbox", RESULTS],
     ["overload", RESULTS],
   ])("replaces only the tables of %s, and leaves out the targets", (suite, text) => {

@@ -100,8 +100,8 @@ it.each([35, 18])(
     expectEachOnce();
 
     await follow("list");
-    const listed = read("outcomes.csv").trim().split(/\r?\n/).slice(1);
-    const states = BATCH.map(({ key, iban }) => `${key},${iban === REJECTED ? "FAILED" : "SUCCEEDED"}`);
+    const listed = read("paid.csv").trim().split(/\r?\n/).slice(1);
+    const states = BATCH.filter(({ iban }) => iban !== REJECTED).map(({ key }) => `${key},SUCCEEDED`);
     expect(listed.map((line) => line.split(",").slice(3, 5).join()).toSorted()).toEqual(states.toSorted());
 
     advance(DAY);

@@ -136,7 +136,7 @@ describe("the wrapper", () => {
     const store = withKeys(harness.store);
     const members = (object: object) => Object.keys(object).sort();
     const wrapped = "begin beginMany checkpoint complete completeMany erase forget get inbox list resolve status";
-    const without = "census close formats indexes keep keepResult release renew sequences shardOf watch";
+    const without = "census close formats indexes keep keepResult lastTokenAt release renew sequences shardOf watch";
     // `own` serves copies, which keep the ciphertext.
     expect(members(store)).toEqual(`${wrapped} ${without} own`.split(" ").sort());
     const { transitions: durations, tracing } = openTelemetry();

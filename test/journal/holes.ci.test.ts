@@ -83,6 +83,25 @@ describe.each(ALL_STORES)("the journal on the store %s", SLOW, (name) => {
     expect(covers(holes, "EXPIRED", paidAt)).toBe(true);
   });
 
+  it("shows a rollback to the latest release in which an operator only resolved a record", async () => {
+    const store = await STORES[name]();
+    const first = await readySidecar(store, JOURNAL);
+    const finishedAfterMs = await started(first);
+    const address = { key: "held" };
+    const { attempt } = await first.call("IdempotencyService/Begin", { address });
+    await first.call("IdempotencyService/Renew", {
+      address,
+      fencingToken: attempt?.fencingToken ?? "",
+      endLease: true,
+    });
+    await first.stop();
+    const old = await released(store);
+    await old.call("AdminService/Resolve", { address, resolution: "SUCCEEDED", reason: "paid" });
+    await old.stop();
+    const sidecar = await readySidecar(store, JOURNAL);
+    await expect.poll(() => reasonsIn(sidecar, { finishedAfterMs }), POLL).toEqual(["NOT_WRITTEN"]);
+  });
+
   it("shows the time after a rollback to the latest release, and no hole for a restart", async () => {
     const store = await STORES[name]();
     let from = 0;
@@ -98,7 +117,9 @@ describe.each(ALL_STORES)("the journal on the store %s", SLOW, (name) => {
     await pay(old, "without a row");
     const paidAt = Date.now();
     await old.stop();
-    const sidecar = await readySidecar(store, JOURNAL);
+    // A caller that retries gets a new token as soon as the store is reached.
+    const sidecar = await sidecarOn(store, JOURNAL);
+    await sidecar.call("IdempotencyService/Begin", { address: { key: "waiting" }, attemptId: "one" });
     await expect.poll(() => reasonsIn(sidecar, { finishedAfterMs: from }), POLL).toEqual(["NOT_WRITTEN"]);
     const { outcomes, holes } = await readJournal(sidecar, { finishedAfterMs: from });
     expect(outcomes).toHaveLength(2);
@@ -127,16 +148,29 @@ describe.each(SHARED_STORES)("the journal on the shared store %s", SLOW, (name) 
     expect(await reasonsIn(sidecar, { namespace: "quiet", finishedAfterMs })).toEqual([]);
   });
 
+  it("warns if two sidecars give a namespace different settings", async () => {
+    const store = await STORES[name]();
+    const withJournal = (journal: string) => readySidecar(store, {}, { namespaces: { payouts: { journal } } });
+    const [first] = [await withJournal("90d"), await withJournal("30d")];
+    const warnings = async () => (await first.call("AdminService/GetServerInfo", { listSidecars: true })).warnings;
+    await expect.poll(async () => JSON.stringify(await warnings()), POLL).toMatch(/journal.*30d/);
+  });
+
   it("leaves another team's namespace alone", async () => {
     const store = await STORES[name]();
     const ours = await readySidecar(store, JOURNAL);
     await published(ours);
-    const theirs = await readySidecar(store, { ONCEWARD_JOURNAL: "off" });
-    await pay(theirs, "theirs", { namespace: "mail" });
     await pay(ours, "ours", { namespace: "payouts" });
     await published(ours, "payouts");
+    const theirs = await readySidecar(
+      store,
+      { ONCEWARD_JOURNAL: "off" },
+      { namespaces: { payouts: { retention: "2d" } } },
+    );
+    await pay(theirs, "theirs", { namespace: "mail" });
     await theirs.stop();
-    expect(await reasonsIn(ours)).toEqual(["NOT_STARTED"]);
+    for (const namespace of ["default", "payouts"])
+      expect(await reasonsIn(ours, { namespace })).toEqual(["NOT_STARTED"]);
     expect([await keysIn(ours, { namespace: "payouts" }), await keysIn(ours, { namespace: "mail" })]).toEqual([
       ["ours"],
       [],

@@ -23,10 +23,8 @@ const RETRY_MS = 250;
 const STALE_MS = 7000;
 /** After this time every sidecar has read a switch or is stale, ms. The rest is for calls in flight and clock skew. */
 const NOTICE_MS = 10_000;
-/** How long a start or a shutdown waits for the store, ms. */
+/** How long a start, the first calls or a shutdown wait for the marks, ms. Their shard may be the only one down. */
 const WAIT_MS = 1000;
-/** How long an outcome waits for the first read of the marks, ms. Their shard may be down while its own is not. */
-const FIRST_READ_MS = 100;
 
 export class Journal {
   readonly #deps: JournalDeps;
@@ -44,6 +42,8 @@ export class Journal {
   /** A refresh that has not started yet. Concurrent callers share it. */
   #next: Promise<void> | undefined;
   #cancel = () => {};
+  #looking: Promise<void> | undefined;
+  #hasLooked = false;
   #hasWarned = false;
   #isClosed = false;
 
@@ -52,13 +52,13 @@ export class Journal {
     this.#startedAt = deps.clock.now();
     this.#isShared = STORE_TRAITS[deps.settings.store.kind].isShared;
     this.#upkeep = new JournalUpkeep(deps);
-    for (const namespace of deps.settings.namespaces.keys()) this.#claim(namespace);
+    for (const [namespace, own] of deps.settings.namespaces) if (own.journal !== undefined) this.#claim(namespace);
   }
 
   /** Waits briefly for the store's setting, so that the first outcomes get their rows. */
   static async open(deps: JournalDeps): Promise<Journal> {
     const journal = new Journal(deps);
-    await within(journal.#refreshQuietly(), WAIT_MS);
+    await journal.#firstLook();
     return journal;
   }
 
@@ -78,27 +78,27 @@ export class Journal {
       }
       return store.completeMany(calls);
     };
-    const finishing: Pick<IdempotencyStore, "complete" | "completeMany" | "resolve"> = {
-      complete: (at, command) => this.#firstRead()?.then(() => complete(at, command)) ?? complete(at, command),
-      completeMany: (calls) => this.#firstRead()?.then(() => completeMany(calls)) ?? completeMany(calls),
-      resolve: async (at, command) => {
-        await this.#firstRead();
-        const journal = command.amends ? await this.#mayHaveRows(at.namespace) : this.#writesRow(at.namespace);
-        return store.resolve(at, { ...command, journal });
-      },
-    };
-    if (this.#deps.settings.journal === undefined) return { ...store, ...finishing };
     // A setting for all namespaces applies only to those that this sidecar serves: others may belong to another team.
+    const isForAll = this.#deps.settings.journal !== undefined;
+    const begin: IdempotencyStore["begin"] = (at, command, options) => {
+      if (isForAll) this.#noteUse(at.namespace);
+      return store.begin(at, command, options);
+    };
+    const beginMany: IdempotencyStore["beginMany"] = (calls) => {
+      if (isForAll) for (const { at } of calls) this.#noteUse(at.namespace);
+      return store.beginMany(calls);
+    };
     return {
       ...store,
-      ...finishing,
-      begin: (at, command, options) => {
-        this.#noteUse(at.namespace);
-        return store.begin(at, command, options);
-      },
-      beginMany: (calls) => {
-        for (const { at } of calls) this.#noteUse(at.namespace);
-        return store.beginMany(calls);
+      begin: (at, command, options) =>
+        this.#firstLook()?.then(() => begin(at, command, options)) ?? begin(at, command, options),
+      beginMany: (calls) => this.#firstLook()?.then(() => beginMany(calls)) ?? beginMany(calls),
+      complete: (at, command) => this.#firstLook()?.then(() => complete(at, command)) ?? complete(at, command),
+      completeMany: (calls) => this.#firstLook()?.then(() => completeMany(calls)) ?? completeMany(calls),
+      resolve: async (at, command) => {
+        await this.#firstLook();
+        const journal = command.amends ? await this.#mayHaveRows(at.namespace) : this.#writesRow(at.namespace);
+        return store.resolve(at, { ...command, journal });
       },
     };
   }
@@ -111,9 +111,22 @@ export class Journal {
     await within(Promise.all([saved, this.#upkeep.close()]), WAIT_MS);
   }
 
-  /** Callers retry their Completes as soon as a new sidecar reaches the store. Undefined once the marks are read. */
-  #firstRead(): Promise<unknown> | undefined {
-    return this.#readAt === -Infinity ? within(this.#refreshQuietly(), FIRST_READ_MS) : undefined;
+  /**
+   * Callers retry as soon as a new sidecar reaches the store. Their Completes need its setting, and their Begins would
+   * hide the last token of an older sidecar. Undefined once a store that serves has been read, or has failed that.
+   */
+  #firstLook(): Promise<void> | undefined {
+    if (this.#hasLooked) return undefined;
+    this.#looking ??= (async () => {
+      const wasServing = this.#deps.store.status().serving;
+      await within(
+        this.#refreshQuietly().then(() => this.#upkeep.watched()),
+        WAIT_MS,
+      );
+      this.#hasLooked = wasServing || this.#readAt > -Infinity;
+      this.#looking = undefined;
+    })();
+    return this.#looking;
   }
 
   #writesRow(namespace: string): boolean {
@@ -146,7 +159,7 @@ export class Journal {
     const { settings, logger } = this.#deps;
     const keepMs = policiesOf(settings, namespace).journal;
     if (keepMs === undefined) return false;
-    if (this.#own.size < JOURNAL_NAMESPACES_MAX || settings.namespaces.has(namespace)) {
+    if (this.#own.size < JOURNAL_NAMESPACES_MAX || settings.namespaces.get(namespace)?.journal !== undefined) {
       this.#own.set(namespace, { keepMs, isPublished: false });
       return true;
     }
@@ -184,6 +197,7 @@ export class Journal {
       if (!this.#isShared) this.#claim(namespace);
     }
     this.#readAt = readAt;
+    if (marks.namespaces().length > 0) this.#upkeep.start();
     if (!this.#switches.has(DEFAULT_NAMESPACE)) this.#claim(DEFAULT_NAMESPACE);
     for (const { namespace, keepMs } of lost) await this.#publish(namespace, keepMs);
     for (const [namespace, own] of this.#own) {
@@ -198,7 +212,7 @@ export class Journal {
       if (this.#switches.has(namespace)) await writeMark(store.indexes, hole);
       this.#skipped.delete(namespace);
     }
-    if (this.#switches.size > 0 || marks.namespaces().length > 0) this.#upkeep.start();
+    if (this.#switches.size > 0) this.#upkeep.start();
   }
 
   /**

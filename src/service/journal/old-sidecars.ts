@@ -2,12 +2,14 @@
  * Finds the periods in which a sidecar of 0.11.0, which writes no rows, has served a namespace with a journal.
  *
  * While it runs, its notes show it (`deployment/board.ts`). After a rollback, no other sidecar was there to see them.
- * So each sidecar keeps a *watch*: a row that says in which period it runs. A fencing token is a time, and one that
- * follows a watch but lies in none was issued by a sidecar without a journal.
+ * So each sidecar keeps a *watch*: a row that says in which period it runs. A fencing token or an audit entry has a
+ * time, and one that follows a watch but lies in none comes from a sidecar without a journal.
  */
 import { uniqueId } from "../../base/random.ts";
 import { STORE_TRAITS } from "../../config/store-setting.ts";
+import { timeOfRow } from "../../domain/operator/audit.ts";
 import { isOn, type Marks } from "../../domain/operator/journal-marks.ts";
+import { readMerged } from "../../store/indexes/merge.ts";
 import { FIRST_SLOT, JOURNAL_WATCHES, REMOVED_ROWS_MAX } from "../../store/indexes/port.ts";
 import { NOTE_LIFE_MS, RENEW_MS } from "../deployment/board.ts";
 import { isFromLastRelease } from "../deployment/claims.ts";
@@ -53,8 +55,11 @@ export class OldSidecars {
   }
 
   async endWatch(): Promise<void> {
+    const { store } = this.#deps;
+    if (this.#lookedAt === undefined) return;
     // The store's clock may be ahead of this one.
-    if (this.#lookedAt !== undefined) await this.#writeWatch(await this.#deps.store.lastTokenAt());
+    const { tokenAt, auditedAt } = await this.#lastTimes(await readMarks(store.indexes));
+    await this.#writeWatch(Math.max(tokenAt, ...auditedAt.values()));
   }
 
   async findRunning(marks: Marks): Promise<void> {
@@ -78,18 +83,33 @@ export class OldSidecars {
   /** Returns when an earlier sidecar last looked; 0 if none has. */
   async #findRollback(): Promise<number> {
     const { store } = this.#deps;
-    const tokenAt = await store.lastTokenAt();
+    const { tokenAt, auditedAt } = await this.#lastTimes(await readMarks(store.indexes));
     const watches = await this.#readWatches();
-    const before = watches.filter(({ since }) => since <= tokenAt);
-    const isWatched = before.length === 0 || before.some(({ until }) => tokenAt <= until);
-    // A restore sets the token to the end of its gap window.
-    if (!isWatched && !store.status().gaps.some(({ to }) => to >= tokenAt)) {
-      const hole = { reason: "NOT_WRITTEN", from: lastRenewal(before), to: this.#startedAt } as const;
-      for (const namespace of namespacesOn(await readMarks(store.indexes))) {
-        await writeMark(store.indexes, { kind: "hole", namespace, ...hole });
-      }
+    /** The last renewal before an unwatched time; 0 if the time was watched. */
+    const unwatchedSince = (time: number) => {
+      const before = watches.filter(({ since }) => since <= time);
+      // A restore sets the token to the end of its gap window.
+      const isLost = store.status().gaps.some(({ to }) => to >= time);
+      return isLost || before.some(({ until }) => time <= until) ? 0 : lastRenewal(before);
+    };
+    for (const [namespace, at] of auditedAt) {
+      const from = unwatchedSince(tokenAt) || unwatchedSince(at);
+      const hole = { kind: "hole", namespace, reason: "NOT_WRITTEN", from, to: this.#startedAt } as const;
+      if (from > 0) await writeMark(store.indexes, hole);
     }
     return lastRenewal(watches.filter(({ since }) => since < this.#startedAt));
+  }
+
+  /** The times of the last token, and of each journaled namespace's last audit entry: Resolve issues no token. */
+  async #lastTimes(marks: Marks): Promise<{ tokenAt: number; auditedAt: Map<string, number> }> {
+    const { store } = this.#deps;
+    const tokenAt = await store.lastTokenAt();
+    const auditedAt = new Map<string, number>();
+    for (const namespace of namespacesOn(marks)) {
+      const { rows } = await readMerged(store.indexes, [`audit:${namespace}`], { cursor: "", reverse: true, limit: 1 });
+      auditedAt.set(namespace, rows[0] === undefined ? 0 : timeOfRow(rows[0].row));
+    }
+    return { tokenAt, auditedAt };
   }
 
   async #readWatches(): Promise<Watch[]> {

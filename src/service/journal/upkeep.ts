@@ -31,6 +31,11 @@ export class JournalUpkeep {
     this.#check();
   }
 
+  /** Resolves when the running check for a rollback has ended, if there is one. */
+  async watched(): Promise<void> {
+    await this.#running.get("watch");
+  }
+
   async close(): Promise<void> {
     this.#isClosed = true;
     if (this.#stop === undefined) return;
