@@ -9,7 +9,7 @@ import { BUNDLE, buildBundle } from "../support/bundle.ts";
 import { ratio, table, whole } from "../table.ts";
 import { runRounds } from "./run.ts";
 import { startVariants } from "./running-variants.ts";
-import { relativeCpu, summarize } from "./summary.ts";
+import { relativeCpu } from "./summary.ts";
 import { storeOf, type Variant, variantsNamed } from "./variants.ts";
 import { describeWarmUp, warmUpAll } from "./warm-up.ts";
 
@@ -52,7 +52,11 @@ export async function featureCost(feature: Feature, options: Options, deps: Suit
   await warmUpAll(runningVariants, { warmUp, loops, signal, progress });
   const run = { before: 0, inAll: rounds, rounds, endsAt: Number.POSITIVE_INFINITY, burstMs, loops, seed };
   const measured = await runRounds(runningVariants, { ...run, signal, progress });
-  const cpuUs = ({ name }: Variant): number => summarize(measured, name).serverUsPerCall.median;
+  // Garbage collection and compaction fall into few rounds, so the total is steadier than their median.
+  const cpuUs = ({ name }: Variant): number => {
+    const own = measured.filter(({ variant }) => variant === name);
+    return own.reduce((sum, { serverUs }) => sum + serverUs, 0) / own.reduce((sum, { burst }) => sum + burst.calls, 0);
+  };
   const variants = pairs.map(({ labels, plain, featured }) => ({
     name: plain.name,
     labels,
@@ -60,14 +64,18 @@ export async function featureCost(feature: Feature, options: Options, deps: Suit
     featureUs: cpuUs(featured),
     ratio: relativeCpu(measured, featured.name, plain.name),
   }));
-  const rows = variants.map((variant) => [...variant.labels, ratio(variant.ratio)]);
+  const rows = variants.map((variant) => [
+    ...variant.labels,
+    (variant.featureUs / variant.plainUs).toFixed(2),
+    ratio(variant.ratio),
+  ]);
   return {
     heading: [
       ...machineLines(machine),
       `run       ${rounds} rounds, bursts of ${burstMs} ms, ${loops} callers, seed ${seed}`,
       `warm-up   ${describeWarmUp(warmUp)}`,
     ],
-    tables: [table(["Store", "Path", "Result, bytes", "Relative sidecar CPU (quartiles)"], rows, 2)],
+    tables: [table(["Store", "Path", "Result, bytes", "Relative sidecar CPU", "By round (quartiles)"], rows, 2)],
     results: resultsOf({ suite, machine, budgets: [], variants, run: { rounds, burstMs, loops, seed } }),
   };
 }

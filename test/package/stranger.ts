@@ -34,7 +34,7 @@ export function environmentOf({ node, env }: Surroundings): Record<string, strin
 export function execute(surroundings: Surroundings, file: string, ...args: readonly string[]): Promise<Ended> {
   const options = { cwd: surroundings.folder, env: environmentOf(surroundings), timeout: PROGRAM_MS_MAX };
   return new Promise((resolve, reject) => {
-    execFile(file, args, options, (error, stdout, stderr) => {
+    execFile(file, args, { ...options, maxBuffer: Infinity }, (error, stdout, stderr) => {
       const code = error === null ? 0 : error.code;
       if (typeof code === "number") resolve({ code, stdout, stderr });
       else reject(error);
