@@ -75,7 +75,7 @@ export function Differences({ report, options, actions }: DifferencesProps): VNo
         <Part
           key={kind}
           title={`${DIFFERENCES[kind].title}: ${formatCount(some.length)}`}
-          about={DIFFERENCES[kind].next}
+          about={withControls(DIFFERENCES[kind].next)}
           rows={some}
           columns={columnsOf(some)}
         />
