@@ -23,8 +23,10 @@ const RETRY_MS = 250;
 const STALE_MS = 7000;
 /** After this time every sidecar has read a switch or is stale, ms. The rest is for calls in flight and clock skew. */
 const NOTICE_MS = 10_000;
-/** How long a start, the first calls or a shutdown wait for the marks, ms. Their shard may be the only one down. */
+/** How long a start, or a call to a store that does not serve yet, waits for the marks, ms. */
 const WAIT_MS = 1000;
+/** The same for the first calls and a shutdown if the store serves. Its own timeout is usually shorter. */
+const SERVING_WAIT_MS = 5000;
 
 export class Journal {
   readonly #deps: JournalDeps;
@@ -58,7 +60,7 @@ export class Journal {
   /** Waits briefly for the store's setting, so that the first outcomes get their rows. */
   static async open(deps: JournalDeps): Promise<Journal> {
     const journal = new Journal(deps);
-    await journal.#firstLook();
+    await within(Promise.resolve(journal.#firstLook()), WAIT_MS);
     return journal;
   }
 
@@ -107,8 +109,9 @@ export class Journal {
     this.#isClosed = true;
     this.#cancel();
     const isSaved = this.#skipped.size === 0 && [...this.#own.values()].every(({ isPublished }) => isPublished);
-    const saved = isSaved || this.#deps.store.status().serving === false ? undefined : this.#refreshQuietly();
-    await within(Promise.all([saved, this.#upkeep.close()]), WAIT_MS);
+    const { serving } = this.#deps.store.status();
+    const saved = isSaved || !serving ? undefined : this.#refreshQuietly();
+    await within(Promise.all([saved, this.#upkeep.close()]), serving ? SERVING_WAIT_MS : WAIT_MS);
   }
 
   /**
@@ -121,7 +124,7 @@ export class Journal {
       const wasServing = this.#deps.store.status().serving;
       await within(
         this.#refreshQuietly().then(() => this.#upkeep.watched()),
-        WAIT_MS,
+        wasServing ? SERVING_WAIT_MS : WAIT_MS,
       );
       this.#hasLooked = wasServing || this.#readAt > -Infinity;
       this.#looking = undefined;
