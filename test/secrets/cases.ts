@@ -262,7 +262,7 @@ export const CASES: Readonly<Record<string, Cases>> = {
 export const NOT_SECRET: readonly string[] = [
   ...["listen", "ops_listen", "web_listen", "web_hosts", "http_listen", "http_scope", "http_namespace"],
   "http_retry_on",
-  ...["web_trace_url", "deployment", "unfinished_retention"],
+  ...["web_trace_url", "deployment", "unfinished_retention", "journal"],
   ...["http_observations", "log_redact", "durability", "redis_sentinel_username", "http.issuer", "http.audience"],
   ...["path", "upstream", "namespace", "stream", "sequence", "events", "endpoint_id", "targets", "wait"].map(
     (name) => `webhooks.${name}`,

@@ -207,7 +207,8 @@ const (
 	ResolveResponse_RESOLVED ResolveResponse_Outcome = 1
 	// An attempt is running and its lease has not lapsed. Nothing was changed.
 	ResolveResponse_IN_PROGRESS ResolveResponse_Outcome = 2
-	// The record was already finished by its attempt or by an operator. Nothing was changed.
+	// The record was already finished by its attempt or by an operator. Nothing was changed. `amend` corrects it,
+	// unless it is a compact tombstone.
 	ResolveResponse_FINISHED ResolveResponse_Outcome = 3
 	// The record no longer matches `fencing_token` or `seen_updated_at_ms`. Nothing was changed: read it again.
 	ResolveResponse_FENCED ResolveResponse_Outcome = 4

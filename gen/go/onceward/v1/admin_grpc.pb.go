@@ -50,10 +50,11 @@ const (
 // same as in IdempotencyService.
 //
 // With access control, ListRecords, GroupRecords, FindRecords, ListNamespaces, GetServerInfo, GetStats, GetActivity and
-// GetRetryStats need the role `observer`, and the others `operator`. Responses cover only the granted namespaces.
+// GetRetryStats need the role `observer`, as does ListOutcomes, and the others `operator`. Responses cover only the
+// granted namespaces.
 type AdminServiceClient interface {
 	// Lists the unfinished records of a namespace. It reads an index and does not scan the store. For finished records,
-	// use FindRecords or IdempotencyService.Get.
+	// use ListOutcomes, FindRecords or IdempotencyService.Get.
 	//
 	// Pages are not a snapshot, and their order is not guaranteed. A matching record that stays unfinished from the first
 	// page to the last is listed. One that changes in that time may be missing or listed twice.
@@ -76,7 +77,7 @@ type AdminServiceClient interface {
 	// `journal`. Check `holes` before you treat the list as complete.
 	ListOutcomes(ctx context.Context, in *ListOutcomesRequest, opts ...grpc.CallOption) (*ListOutcomesResponse, error)
 	// Sets the outcome of an unfinished record after an operator has checked its effect. It never changes a running
-	// attempt or a finished record. Audited.
+	// attempt, and changes a finished record only with `amend`. Audited.
 	Resolve(ctx context.Context, in *ResolveRequest, opts ...grpc.CallOption) (*ResolveResponse, error)
 	// Removes a record in any state, so that the next Begin starts a new one and the effect may run again. A running
 	// attempt is fenced, but its effect is not stopped. A committed sequence number stays committed. If your database has
@@ -351,10 +352,11 @@ func (c *adminServiceClient) GetRetryStats(ctx context.Context, in *GetRetryStat
 // same as in IdempotencyService.
 //
 // With access control, ListRecords, GroupRecords, FindRecords, ListNamespaces, GetServerInfo, GetStats, GetActivity and
-// GetRetryStats need the role `observer`, and the others `operator`. Responses cover only the granted namespaces.
+// GetRetryStats need the role `observer`, as does ListOutcomes, and the others `operator`. Responses cover only the
+// granted namespaces.
 type AdminServiceServer interface {
 	// Lists the unfinished records of a namespace. It reads an index and does not scan the store. For finished records,
-	// use FindRecords or IdempotencyService.Get.
+	// use ListOutcomes, FindRecords or IdempotencyService.Get.
 	//
 	// Pages are not a snapshot, and their order is not guaranteed. A matching record that stays unfinished from the first
 	// page to the last is listed. One that changes in that time may be missing or listed twice.
@@ -377,7 +379,7 @@ type AdminServiceServer interface {
 	// `journal`. Check `holes` before you treat the list as complete.
 	ListOutcomes(context.Context, *ListOutcomesRequest) (*ListOutcomesResponse, error)
 	// Sets the outcome of an unfinished record after an operator has checked its effect. It never changes a running
-	// attempt or a finished record. Audited.
+	// attempt, and changes a finished record only with `amend`. Audited.
 	Resolve(context.Context, *ResolveRequest) (*ResolveResponse, error)
 	// Removes a record in any state, so that the next Begin starts a new one and the effect may run again. A running
 	// attempt is fenced, but its effect is not stopped. A committed sequence number stays committed. If your database has

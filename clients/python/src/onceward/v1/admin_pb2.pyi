@@ -1141,7 +1141,9 @@ class ResolveResponse(_message.Message):
         IN_PROGRESS: ResolveResponse._Outcome.ValueType  # 2
         """An attempt is running and its lease has not lapsed. Nothing was changed."""
         FINISHED: ResolveResponse._Outcome.ValueType  # 3
-        """The record was already finished by its attempt or by an operator. Nothing was changed."""
+        """The record was already finished by its attempt or by an operator. Nothing was changed. `amend` corrects it,
+        unless it is a compact tombstone.
+        """
         FENCED: ResolveResponse._Outcome.ValueType  # 4
         """The record no longer matches `fencing_token` or `seen_updated_at_ms`. Nothing was changed: read it again."""
         NOT_FOUND: ResolveResponse._Outcome.ValueType  # 5
@@ -1162,7 +1164,9 @@ class ResolveResponse(_message.Message):
     IN_PROGRESS: ResolveResponse.Outcome.ValueType  # 2
     """An attempt is running and its lease has not lapsed. Nothing was changed."""
     FINISHED: ResolveResponse.Outcome.ValueType  # 3
-    """The record was already finished by its attempt or by an operator. Nothing was changed."""
+    """The record was already finished by its attempt or by an operator. Nothing was changed. `amend` corrects it,
+    unless it is a compact tombstone.
+    """
     FENCED: ResolveResponse.Outcome.ValueType  # 4
     """The record no longer matches `fencing_token` or `seen_updated_at_ms`. Nothing was changed: read it again."""
     NOT_FOUND: ResolveResponse.Outcome.ValueType  # 5

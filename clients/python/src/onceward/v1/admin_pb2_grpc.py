@@ -30,7 +30,8 @@ class AdminServiceStub:
     same as in IdempotencyService.
 
     With access control, ListRecords, GroupRecords, FindRecords, ListNamespaces, GetServerInfo, GetStats, GetActivity and
-    GetRetryStats need the role `observer`, and the others `operator`. Responses cover only the granted namespaces.
+    GetRetryStats need the role `observer`, as does ListOutcomes, and the others `operator`. Responses cover only the
+    granted namespaces.
     """
 
     def __init__(self, channel):
@@ -151,12 +152,13 @@ class AdminServiceServicer:
     same as in IdempotencyService.
 
     With access control, ListRecords, GroupRecords, FindRecords, ListNamespaces, GetServerInfo, GetStats, GetActivity and
-    GetRetryStats need the role `observer`, and the others `operator`. Responses cover only the granted namespaces.
+    GetRetryStats need the role `observer`, as does ListOutcomes, and the others `operator`. Responses cover only the
+    granted namespaces.
     """
 
     def ListRecords(self, request, context):
         """Lists the unfinished records of a namespace. It reads an index and does not scan the store. For finished records,
-        use FindRecords or IdempotencyService.Get.
+        use ListOutcomes, FindRecords or IdempotencyService.Get.
 
         Pages are not a snapshot, and their order is not guaranteed. A matching record that stays unfinished from the first
         page to the last is listed. One that changes in that time may be missing or listed twice.
@@ -214,7 +216,7 @@ class AdminServiceServicer:
 
     def Resolve(self, request, context):
         """Sets the outcome of an unfinished record after an operator has checked its effect. It never changes a running
-        attempt or a finished record. Audited.
+        attempt, and changes a finished record only with `amend`. Audited.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -451,7 +453,8 @@ class AdminService:
     same as in IdempotencyService.
 
     With access control, ListRecords, GroupRecords, FindRecords, ListNamespaces, GetServerInfo, GetStats, GetActivity and
-    GetRetryStats need the role `observer`, and the others `operator`. Responses cover only the granted namespaces.
+    GetRetryStats need the role `observer`, as does ListOutcomes, and the others `operator`. Responses cover only the
+    granted namespaces.
     """
 
     @staticmethod

@@ -31,7 +31,8 @@ class AdminServiceStub:
     same as in IdempotencyService.
 
     With access control, ListRecords, GroupRecords, FindRecords, ListNamespaces, GetServerInfo, GetStats, GetActivity and
-    GetRetryStats need the role `observer`, and the others `operator`. Responses cover only the granted namespaces.
+    GetRetryStats need the role `observer`, as does ListOutcomes, and the others `operator`. Responses cover only the
+    granted namespaces.
     """
 
     @_typing.overload
@@ -40,7 +41,7 @@ class AdminServiceStub:
     def __new__(cls, channel: _aio.Channel) -> AdminServiceAsyncStub: ...
     ListRecords: _grpc.UnaryUnaryMultiCallable[_admin_pb2.ListRecordsRequest, _admin_pb2.ListRecordsResponse]
     """Lists the unfinished records of a namespace. It reads an index and does not scan the store. For finished records,
-    use FindRecords or IdempotencyService.Get.
+    use ListOutcomes, FindRecords or IdempotencyService.Get.
 
     Pages are not a snapshot, and their order is not guaranteed. A matching record that stays unfinished from the first
     page to the last is listed. One that changes in that time may be missing or listed twice.
@@ -68,7 +69,7 @@ class AdminServiceStub:
     """
     Resolve: _grpc.UnaryUnaryMultiCallable[_admin_pb2.ResolveRequest, _admin_pb2.ResolveResponse]
     """Sets the outcome of an unfinished record after an operator has checked its effect. It never changes a running
-    attempt or a finished record. Audited.
+    attempt, and changes a finished record only with `amend`. Audited.
     """
     Forget: _grpc.UnaryUnaryMultiCallable[_admin_pb2.ForgetRequest, _admin_pb2.ForgetResponse]
     """Removes a record in any state, so that the next Begin starts a new one and the effect may run again. A running
@@ -132,13 +133,14 @@ class AdminServiceAsyncStub(AdminServiceStub):
     same as in IdempotencyService.
 
     With access control, ListRecords, GroupRecords, FindRecords, ListNamespaces, GetServerInfo, GetStats, GetActivity and
-    GetRetryStats need the role `observer`, and the others `operator`. Responses cover only the granted namespaces.
+    GetRetryStats need the role `observer`, as does ListOutcomes, and the others `operator`. Responses cover only the
+    granted namespaces.
     """
 
     def __init__(self, channel: _aio.Channel) -> None: ...
     ListRecords: _aio.UnaryUnaryMultiCallable[_admin_pb2.ListRecordsRequest, _admin_pb2.ListRecordsResponse]  # type: ignore[assignment]
     """Lists the unfinished records of a namespace. It reads an index and does not scan the store. For finished records,
-    use FindRecords or IdempotencyService.Get.
+    use ListOutcomes, FindRecords or IdempotencyService.Get.
 
     Pages are not a snapshot, and their order is not guaranteed. A matching record that stays unfinished from the first
     page to the last is listed. One that changes in that time may be missing or listed twice.
@@ -166,7 +168,7 @@ class AdminServiceAsyncStub(AdminServiceStub):
     """
     Resolve: _aio.UnaryUnaryMultiCallable[_admin_pb2.ResolveRequest, _admin_pb2.ResolveResponse]  # type: ignore[assignment]
     """Sets the outcome of an unfinished record after an operator has checked its effect. It never changes a running
-    attempt or a finished record. Audited.
+    attempt, and changes a finished record only with `amend`. Audited.
     """
     Forget: _aio.UnaryUnaryMultiCallable[_admin_pb2.ForgetRequest, _admin_pb2.ForgetResponse]  # type: ignore[assignment]
     """Removes a record in any state, so that the next Begin starts a new one and the effect may run again. A running
@@ -229,7 +231,8 @@ class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
     same as in IdempotencyService.
 
     With access control, ListRecords, GroupRecords, FindRecords, ListNamespaces, GetServerInfo, GetStats, GetActivity and
-    GetRetryStats need the role `observer`, and the others `operator`. Responses cover only the granted namespaces.
+    GetRetryStats need the role `observer`, as does ListOutcomes, and the others `operator`. Responses cover only the
+    granted namespaces.
     """
 
     @_abc_1.abstractmethod
@@ -239,7 +242,7 @@ class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
         context: _ServicerContext,
     ) -> _typing.Union[_admin_pb2.ListRecordsResponse, _abc.Awaitable[_admin_pb2.ListRecordsResponse]]:
         """Lists the unfinished records of a namespace. It reads an index and does not scan the store. For finished records,
-        use FindRecords or IdempotencyService.Get.
+        use ListOutcomes, FindRecords or IdempotencyService.Get.
 
         Pages are not a snapshot, and their order is not guaranteed. A matching record that stays unfinished from the first
         page to the last is listed. One that changes in that time may be missing or listed twice.
@@ -309,7 +312,7 @@ class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
         context: _ServicerContext,
     ) -> _typing.Union[_admin_pb2.ResolveResponse, _abc.Awaitable[_admin_pb2.ResolveResponse]]:
         """Sets the outcome of an unfinished record after an operator has checked its effect. It never changes a running
-        attempt or a finished record. Audited.
+        attempt, and changes a finished record only with `amend`. Audited.
         """
 
     @_abc_1.abstractmethod
