@@ -1,10 +1,23 @@
 /** Sidecars that reach the new primary at different times, as with a cached DNS name. */
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, type TestContext } from "vitest";
 import type { IdempotencyStore } from "../../../src/store/port.ts";
 import { TestQueue } from "../../support/inbox-queue.ts";
 import { prepareCalls, RETRIED_CALLS } from "../../support/retried-calls.ts";
 import { failOverLosing, group } from "./group.ts";
-import { ACCEPTS_LAG, begin, countKept, effect, effects, isInGap, POLL, server, serving, storeAt } from "./lab.ts";
+import {
+  ACCEPTS_LAG,
+  begin,
+  countKept,
+  effect,
+  effects,
+  isInGap,
+  POLL,
+  replicaOf,
+  server,
+  serving,
+  stopped,
+  storeAt,
+} from "./lab.ts";
 
 const gapCount = (store: IdempotencyStore) => expect.poll(() => store.status().gaps.length, POLL);
 
@@ -66,6 +79,45 @@ describe("a window for a late sidecar stays", () => {
     await gapCount(await storeAt(replica.url(database), ACCEPTS_LAG)).toBe(1);
     late.pointAt(replica);
     expect([await countKept(late.store, "lost", 1), isInGap(late.store, lost)]).toEqual([0, true]);
+  });
+});
+
+describe("a second failover while the first one waits for a sidecar that is gone", () => {
+  /** Returns the third primary. `survivor` has seen the second one, and still points at it. */
+  async function failOverTwice(context: TestContext, isSynchronousAgain: boolean) {
+    const { primary, replica, database, sidecar } = await group(context, true);
+    const [survivor, gone] = [await sidecar(), await sidecar()];
+    await Promise.all([effects(survivor.store, "a", 10), effects(gone.store, "b", 10)]);
+    await primary.stop();
+    await replica.promote();
+    const third = await replicaOf(replica, isSynchronousAgain);
+    survivor.pointAt(replica);
+    const hasRecovery = () => third.sql(`SELECT FROM onceward.meta WHERE state LIKE '%"recovery"%'`, database);
+    await expect.poll(hasRecovery, POLL).toHaveLength(1);
+    await replica.stop("SIGINT"); // sends its whole log
+    await third.promote();
+    return { survivor, third, url: third.url(database) };
+  }
+
+  it("needs no operator if commits waited for both replicas, and another sidecar finds its own", async (context) => {
+    const { survivor, third } = await failOverTwice(context, true);
+    survivor.pointAt(third);
+    await gapCount(survivor.store).toBe(1);
+    expect(survivor.store.lossConfirmation?.waiting()).toEqual([]);
+    expect([await countKept(survivor.store, "a", 10), await countKept(survivor.store, "b", 10)]).toEqual([10, 10]);
+  });
+
+  it("stops the store if commits did not wait for the second replica", async (context) => {
+    const { survivor, third } = await failOverTwice(context, false);
+    survivor.pointAt(third);
+    await stopped(survivor.store);
+    await expect(begin(survivor.store, "new")).rejects.toThrow(/accept-loss/);
+  });
+
+  it("stops the store if no sidecar finds its own commits", async (context) => {
+    const store = await storeAt((await failOverTwice(context, true)).url);
+    await stopped(store);
+    await expect(begin(store, "new")).rejects.toThrow(/accept-loss/);
   });
 });
 
