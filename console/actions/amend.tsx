@@ -16,7 +16,6 @@ const REJECTED = {
   FINISHED:
     "The record is a compact tombstone, which cannot be amended. Its retries still learn that the effect succeeded.",
   NOT_FOUND: "The record has expired or was forgotten.",
-  PARTLY_GONE: "A part of the result is no longer stored, so the result cannot be kept. Replace or remove it.",
 };
 
 const IN_STREAM = "A record of a stream cannot be amended, because later events depend on its outcome.";
@@ -28,7 +27,6 @@ function rejected(why: string): Outcome {
 /** An amendment overwrites the result, so its field has no default: the operator must choose. */
 function inputsOf(record: Stored): readonly Input[] {
   const isReplaced = ({ change }: Values) => change === "replace";
-  const canKeep = storedPartOf(record) !== "none";
   return [
     {
       name: "state",
@@ -42,9 +40,8 @@ function inputsOf(record: Stored): readonly Input[] {
       required: true,
       options: [
         ["", "Choose what retries get"],
-        ...(canKeep ? [["keep", "Keep the stored result"] as const] : []),
         ["replace", "Store a new result"],
-        ["remove", canKeep ? "Remove the stored result" : "Store no result"],
+        ["remove", storedPartOf(record) === "none" ? "Store no result" : "Remove the stored result"],
       ],
     },
     {
@@ -63,16 +60,10 @@ function warningOf(record: Stored, { state, change }: Values): string {
   const loss = storedPartOf(record) !== "none" && "The stored result is deleted permanently, with its metadata.";
   const warnings = [
     state === "FAILED" && record.state !== state && "Its client may repeat a failed effect with a new key.",
-    change === "keep" && "An HTTP retry still gets the stored response, whatever the state.",
     (change === "replace" || change === "remove") && loss,
     change === "remove" && state === "SUCCEEDED" && NO_RESULT_RISK,
   ];
   return warnings.filter(Boolean).join(" ");
-}
-
-function problemOf(record: Stored, values: Values): string | undefined {
-  if (values.change === "keep" && values.state === record.state) return "Choose another state, or a new result.";
-  return values.change === "replace" ? resultProblem(values) : undefined;
 }
 
 export function amendAction(record: Stored): Action {
@@ -89,7 +80,7 @@ export function amendAction(record: Stored): Action {
     ...common,
     inputs: inputsOf(record),
     caution: (values) => warningOf(record, values),
-    problem: (values) => problemOf(record, values),
+    problem: (values) => (values.change === "replace" ? resultProblem(values) : undefined),
     command({ state = "", change, result, format }) {
       const isReplaced = change === "replace" && Boolean(result);
       // In any other case, the command would remove a result that the operator has not chosen to remove.
@@ -111,20 +102,14 @@ export function amendAction(record: Stored): Action {
 
 async function amend(record: Stored, { values, audit }: RunContext): Promise<Outcome> {
   const resolution = values.state === "FAILED" ? "FAILED" : "SUCCEEDED";
-  const result = await newResultOf(record, { values, audit });
-  if (typeof result === "string") return rejected(result);
+  const result = newResultOf(values);
   const request = { ...asSeen(record), ...audit, amend: true, resolution, result, ...tombstoneFields() } as const;
   const { outcome } = await call("AdminService/Resolve", request);
   if (outcome !== "RESOLVED") return rejected(outcome);
   return { tone: "good", text: `The record is amended. Retries now learn that it ${resolution.toLowerCase()}.` };
 }
 
-/** @returns a string if the stored result cannot be kept: the reason */
-async function newResultOf({ address }: Stored, { values, audit }: Pick<RunContext, "values" | "audit">) {
-  if (values.change === "replace") return { body: values.result, contentType: values.format };
-  if (values.change === "remove") return values.state === "SUCCEEDED" ? NOT_KEPT : undefined;
-  // Resolve cannot keep a result, so it is sent again. The token rejects one that another amendment has stored.
-  const { record } = await call("AdminService/ReadResult", { address, ...audit });
-  if (record === undefined) return "NOT_FOUND";
-  return record.result?.omitted.some((field) => field !== "body") ? "PARTLY_GONE" : record.result;
+function newResultOf({ change, state, result, format }: Values) {
+  if (change === "replace") return { body: result, contentType: format };
+  return state === "SUCCEEDED" ? NOT_KEPT : undefined;
 }

@@ -50,10 +50,8 @@ export function amendCases({ lab, signIn, run }: Office): void {
     expect(await observer.page.locator("[aria-haspopup]").count()).toBe(0);
   });
 
-  it("a new state needs a choice about the result, which can be kept byte for byte", async () => {
-    const result = { body: Uint8Array.of(0xff, 0, 1), metadata: { status: "201" }, reference: "s3://receipts/1" };
-    const { user, retry } = await open("kept", { result });
-    const before = (await retry()).record?.result;
+  it("a new state needs a choice about the result, so that no retry gets the old one", async () => {
+    const { user, retry } = await open("returned");
     await user.press("Amend…");
     await user.choose("New state", "Failed");
     await user.confirm("Amend", "returned");
@@ -62,14 +60,11 @@ export function amendCases({ lab, signIn, run }: Office): void {
     await user.sees("The stored result is deleted permanently", user.dialog);
     await user.confirm("Amend", "returned");
     expect(await user.dialog.locator("textarea:invalid").count()).toBe(1);
-    await user.choose("Result", "Keep the stored result");
-    await user.choose("New state", "Succeeded");
-    await user.sees("Choose another state, or a new result.");
-    await user.choose("New state", "Failed");
+    await user.choose("Result", "Remove the stored result");
     await user.confirm("Amend", "returned");
     await user.close("Retries now learn that it failed.");
-    expect(user.commands).toEqual([]);
-    expect((await retry()).record).toMatchObject({ state: "FAILED", result: before });
+    const { record } = await retry();
+    expect([record?.state, record?.result?.body ?? ""]).toEqual(["FAILED", ""]);
   });
 
   it("a removed result is no longer shown or offered", async () => {
@@ -84,7 +79,7 @@ export function amendCases({ lab, signIn, run }: Office): void {
     expect(await user.page.getByRole("main").innerText()).not.toMatch(/tr_1|Show/);
     expect((await retry()).record).toMatchObject({ state: "SUCCEEDED", resultOmitted: true });
     await user.press("Amend…");
-    expect(await user.dialog.innerText()).not.toContain("Keep the stored result");
+    expect(await user.dialog.innerText()).not.toContain("Remove the stored result");
   });
 
   it("the reference of a result without a body can be read, until it is erased", async () => {
