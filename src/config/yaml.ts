@@ -6,9 +6,11 @@ import {
   type ErrorCode,
   isAlias,
   isCollection,
+  isMap,
   isNode,
   isPair,
   isScalar,
+  isSeq,
   LineCounter,
   type Node,
   parseDocument,
@@ -73,7 +75,7 @@ export function parseYaml(text: string): unknown {
 function readDocument(text: string, lineCounter: LineCounter): Document.Parsed {
   try {
     // The library's own checks of keys and aliases take quadratic time.
-    return parseDocument(text, { lineCounter, prettyErrors: false, uniqueKeys: false });
+    return parseDocument(text, { lineCounter, prettyErrors: false, uniqueKeys: false, merge: true });
   } catch (cause) {
     // Its parser can overflow the stack, and has then counted the lines that it has read.
     throw cause instanceof RangeError
@@ -127,11 +129,18 @@ class Expansion {
         names.add(key.value);
       }
       const { node, levels } = this.expand(isPair(item) ? item.value : item, depth);
-      if (isPair(item)) item.value = node;
+      if (isPair(item)) item.value = this.#checkMerge(item.key, node);
       else items[index] = node;
       deepest = Math.max(deepest, levels);
     }
     return deepest;
+  }
+
+  /** The library reads the key `<<` as a symbol, and its own error has no line. */
+  #checkMerge(key: unknown, value: unknown): unknown {
+    if (!isScalar(key) || typeof key.value !== "symbol") return value;
+    if ((isSeq(value) ? value.items : [value]).every(isMap)) return value;
+    throw this.#mistake(key, "has << before something that is not a mapping: write <<: *name");
   }
 
   #resolve(alias: Node, name: string, depth: number): { readonly node: Node; readonly levels: number } {

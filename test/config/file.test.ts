@@ -114,12 +114,19 @@ describe("aliases", () => {
     expect(parseYaml(text)).toEqual({ a: "1", b: ["1", "0o7"], c: ["0o7", ["1", "0o7"]] });
   });
 
+  it("may be merged into a mapping with <<, whose own settings win", () => {
+    const text = "namespaces:\n  a: &policy { lease: 7s, retention: 2h }\n  b:\n    lease: 9s\n    <<: *policy\n";
+    expect(loaded(text).settings.namespaces.get("b")).toMatchObject({ lease: 9000, retention: 7_200_000 });
+  });
+
   const chain = (lines: number, value: (alias: string) => string) =>
     ["a0: &a0 x", ...Array.from({ length: lines }, (_, n) => `a${n + 1}: &a${n + 1} ${value(`*a${n}`)}`)].join("\n");
 
   it.each([
     [chain(30, (alias) => `[${alias}, ${alias}]`), "line 18 makes the aliases stand for more than 2MiB"],
     [`a: &a ${"x".repeat(100_000)}\nb: [${"*a,".repeat(30)}]`, "line 2 makes the aliases stand for more than 2MiB"],
+    ["a: &a 1\nb: { <<: *a }", "line 2 has << before something that is not a mapping"],
+    ["a: &a { x: 1 }\nb:\n  <<: [*a, [*a]]", "line 3 has << before something that is not a mapping"],
     [chain(70, (alias) => `[${alias}]`), "line 65 nests more than 64 mappings and lists"],
     [`a: 1\nb: ${"[".repeat(64)}${"]".repeat(64)}`, "line 2 nests more than 64 mappings and lists"],
     [`a: 1\nb: [${"{a: a.&a ".repeat(7000)}${"}".repeat(7000)}!`, "line 2 nests more than 64 mappings and lists"],
