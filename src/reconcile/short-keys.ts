@@ -16,7 +16,7 @@ export class ShortKeys {
   #header: readonly string[] = [];
 
   constructor(keys: Iterable<string>) {
-    this.#keys = new Set(Iterator.from(keys).filter((key) => SHORT_NUMBER.test(key)));
+    this.#keys = new Set([...keys].filter((key) => SHORT_NUMBER.test(key)));
   }
 
   startFile(header: readonly string[]): void {
