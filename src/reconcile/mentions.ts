@@ -5,9 +5,9 @@
 import stripAnsi from "strip-ansi";
 import type { Doubt, Subject } from "./changed-keys.ts";
 import { CutReferences } from "./cut-references.ts";
-import { detached } from "./files.ts";
 import { FirstVisits } from "./first-visits.ts";
 import { KeyFilter } from "./key-filter.ts";
+import { KeySearch } from "./key-search.ts";
 import type { SearchedRow } from "./other-columns.ts";
 import { keysOf, SHORT_NUMBER } from "./record-keys.ts";
 import { ShortKeys } from "./short-keys.ts";
@@ -28,7 +28,7 @@ export interface FileStart {
 export class Mentions {
   readonly #similar: SimilarKeys<Subject>;
   readonly #keys: ReadonlySet<string>;
-  readonly #lengths: readonly number[];
+  readonly #search: KeySearch;
   readonly #shortKeys: ShortKeys;
   readonly #references: CutReferences;
   /** Lacks the short numbers, whose digits most rows have inside an amount or a date. */
@@ -49,7 +49,7 @@ export class Mentions {
     this.#shortKeys = new ShortKeys(this.#keys);
     this.#references = new CutReferences(subjects);
     this.#inSkippedNumbers = new SpreadsheetKeys(this.#keys);
-    this.#lengths = [...new Set([...this.#keys].map(({ length }) => length))];
+    this.#search = new KeySearch(this.#keys);
     for (const key of this.#keys) if (!SHORT_NUMBER.test(key)) this.#filter.add(key, key.length);
   }
 
@@ -99,7 +99,7 @@ export class Mentions {
       if (!this.#filter.mayContainKey()) continue;
       this.#find(text, (key) => {
         if (SHORT_NUMBER.test(key) || this.#inRows.has(key)) return;
-        this.#inRows.set(detached(key), { note: `${place} has this key, but not alone in the key column` });
+        this.#inRows.set(key, { note: `${place} has this key, but not alone in the key column` });
       });
     }
     this.#above = texts;
@@ -110,7 +110,7 @@ export class Mentions {
     const lineEnd = cell.indexOf("\n");
     if (lineEnd < 0 || !cell.includes(this.#separator, lineEnd)) return;
     const note = `${place} has this key in a cell with several lines, which may be rows. Check its quotation marks`;
-    this.#find(cell.slice(lineEnd), (key) => this.#inSkipped.has(key) || this.#inSkipped.set(detached(key), { note }));
+    this.#find(cell.slice(lineEnd), (key) => this.#inSkipped.has(key) || this.#inSkipped.set(key, { note }));
   }
 
   /** After the last file: why the record must not be released, if so. */
@@ -123,14 +123,11 @@ export class Mentions {
   }
 
   #find(text: string, found: (key: string) => void): void {
-    for (const length of this.#lengths) {
+    const keys = this.#search.find(text, ({ length }, from) => {
       const continues = length < DISTINCT_MIN ? continuesWord : continuesNumber;
-      for (let from = 0; from + length <= text.length; from++) {
-        if (continues(text, from) || continues(text, from + length)) continue;
-        const word = text.slice(from, from + length);
-        if (this.#keys.has(word)) found(word);
-      }
-    }
+      return !continues(text, from) && !continues(text, from + length);
+    });
+    for (const key of keys) found(key);
   }
 }
 

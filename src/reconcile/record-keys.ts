@@ -4,6 +4,7 @@ import stripAnsi from "strip-ansi";
 import type { Address } from "./bulk.ts";
 import { downstreamKeyOf } from "./downstream-key.ts";
 import { has } from "./first-visits.ts";
+import { KeySearch } from "./key-search.ts";
 import { UUID } from "./numbers.ts";
 import { unwrapped } from "./spreadsheet.ts";
 import { wholeWords } from "./whole-words.ts";
@@ -80,6 +81,7 @@ export class KeyIndex<Item> {
   /** Rules out most cells of a wide file without hashing them. */
   readonly #lengths = new Set<number>();
   readonly #options: KeyOptions;
+  #search: KeySearch | undefined;
 
   constructor(items: readonly Item[], keysOfItem: (item: Item) => readonly string[], options: KeyOptions) {
     this.#options = options;
@@ -97,7 +99,8 @@ export class KeyIndex<Item> {
     const plain = stripAnsi(cell);
     const key = plain === cell ? written : this.#folded(unwrapped(plain));
     if (!this.#options.keyInText) return { key, items };
-    const keys = wholeWords(key, this.#lengths, (word) => this.#items.has(word));
+    this.#search ??= new KeySearch(this.#items.keys());
+    const keys = wholeWords(key, this.#search);
     // An empty JSON field is `{}` or `[]`.
     const first = keys[0] ?? (/[\p{L}\p{N}]/u.test(key) ? key : "");
     return { key: first, items: this.#union(keys), text: key };

@@ -6,6 +6,7 @@
 import { detached } from "./files.ts";
 import { SHORT_LIST_MAX } from "./first-visits.ts";
 import { KeyFilter } from "./key-filter.ts";
+import { KeySearch } from "./key-search.ts";
 import { append } from "./record-keys.ts";
 
 /** So many equal letters and digits are no coincidence, wherever they stand in a cell. */
@@ -113,7 +114,7 @@ export class SimilarKeys<Item> {
   readonly #byText = new Map<string, Item[]>();
   readonly #byRun = new Map<string, Entry<Item>[]>();
   readonly #shortLengths = new Set<number>();
-  readonly #longLengths = new Set<number>();
+  readonly #long: KeySearch;
   readonly #longest: number;
   /** The hashes of the long keys' starts. */
   readonly #starts = new Set<number>();
@@ -132,10 +133,11 @@ export class SimilarKeys<Item> {
       this.#filter.add(text, DISTINCT_LENGTH);
       append(this.#byText, text, item);
       if (bounds.length > 2) for (const run of new Set(runsOf(entry))) append(this.#byRun, run, entry);
-      (text.length < DISTINCT_LENGTH ? this.#shortLengths : this.#longLengths).add(text.length);
-      if (text.length >= DISTINCT_LENGTH) this.#starts.add(hashAt(text, 0));
+      if (text.length < DISTINCT_LENGTH) this.#shortLengths.add(text.length);
+      else this.#starts.add(hashAt(text, 0));
     }
-    this.#longest = Math.max(0, ...this.#longLengths);
+    this.#long = new KeySearch([...this.#byText.keys()].filter(({ length }) => length >= DISTINCT_LENGTH));
+    this.#longest = entries.reduce((most, { text }) => Math.max(most, text.length), 0);
     this.#byStart = entries.toSorted((a, b) => byStart(a.text, b.text));
     this.#byEnd = entries.toSorted((a, b) => byEnd(a.text, b.text));
   }
@@ -176,29 +178,27 @@ export class SimilarKeys<Item> {
   }
 
   #findInside({ text, bounds }: Shape, found: OnFound<Item>): void {
-    const report = (from: number, length: number) => {
-      const how = length === text.length ? "same" : "longer";
-      const items = this.#byText.get(text.slice(from, from + length));
-      if (items !== undefined) found(items, how);
+    const report = (key: string) => {
+      const items = this.#byText.get(key);
+      if (items !== undefined) found(items, key.length === text.length ? "same" : "longer");
     };
     // `order-17` is not a longer form of `order-1`.
     for (const [at, from] of bounds.entries()) {
       for (let next = at + 1; next < bounds.length; next++) {
         const length = (bounds[next] ?? 0) - from;
         if (length >= DISTINCT_LENGTH) break;
-        if (this.#shortLengths.has(length)) report(from, length);
+        if (this.#shortLengths.has(length)) report(text.slice(from, from + length));
       }
     }
     let boundSet: ReadonlySet<number> | undefined;
-    for (let from = 0; from + DISTINCT_LENGTH <= text.length; from++) {
-      if (!this.#starts.has(hashAt(text, from))) continue;
+    const long = this.#long.find(text, ({ length }, from) => {
       boundSet ??= new Set(bounds);
-      for (const length of this.#longLengths) {
-        const to = from + length;
-        if (to <= text.length && (boundSet.has(to) || !splitsNumber(text, to))) report(from, length);
-      }
-      // A prefix was added, and the end no longer fitted.
-      if (from > 0 && text.length - from < this.#longest) this.#findByStart(text.slice(from), found);
+      return boundSet.has(from + length) || !splitsNumber(text, from + length);
+    });
+    for (const key of long) report(key);
+    // A prefix was added, and the end no longer fitted.
+    for (let from = Math.max(1, text.length - this.#longest + 1); from + DISTINCT_LENGTH <= text.length; from++) {
+      if (this.#starts.has(hashAt(text, from))) this.#findByStart(text.slice(from), found);
     }
   }
 

@@ -1,27 +1,22 @@
 /** Finds keys in a text. A match resolves a record, so whatever may be a piece of another key or a number is none. */
+import type { KeySearch } from "./key-search.ts";
 
 /** Scripts without spaces between words separate a key as punctuation does. */
 const SEPARATOR = /[^\p{L}\p{N}\p{M}\ufffd]|[\p{scx=Han}\p{scx=Hira}\p{scx=Kana}\p{sc=Thai}]/gu;
 /** The characters on both sides of a separator that continues a number, date or time. */
 const INSIDE_NUMBER = /^\d[.,:/]\d$/;
 
-/** @param lengths those of all keys */
-export function wholeWords(text: string, lengths: Iterable<number>, isKey: (word: string) => boolean): string[] {
-  const starts = [0];
+export function wholeWords(text: string, search: KeySearch): string[] {
+  const starts = new Set([0]);
   const ends = new Set([text.length]);
   for (const { index, 0: separator } of text.matchAll(SEPARATOR)) {
     ends.add(index);
-    starts.push(index + separator.length);
+    starts.add(index + separator.length);
   }
-  const keys = new Set<string>();
-  for (const length of lengths) {
-    for (const from of starts) {
-      if (!ends.has(from + length)) continue;
-      const word = text.slice(from, from + length);
-      if (!isKey(word) || hasSuffix(text, from, from + length)) continue;
-      if (standsAlone(text, from, word)) keys.add(word);
-    }
-  }
+  const keys = search.find(text, (key, from) => {
+    const end = from + key.length;
+    return starts.has(from) && ends.has(end) && !hasSuffix(text, from, end) && standsAlone(text, from, key);
+  });
   return [...keys].filter((key) => !hasRivalNumber(text, key));
 }
 
@@ -44,7 +39,8 @@ function hasSuffix(text: string, from: number, end: number): boolean {
 /** In `Order 1001, 2 boxes`, the key is not `2`. And of two numbers of one length, either may be the key. */
 function hasRivalNumber(text: string, word: string): boolean {
   if (!/^\d+$/.test(word)) return false;
-  return text
-    .matchAll(/\d+/g)
-    .some(({ index, 0: other }) => other !== word && other.length >= word.length && standsAlone(text, index, other));
+  for (const { index, 0: other } of text.matchAll(/\d+/g)) {
+    if (other !== word && other.length >= word.length && standsAlone(text, index, other)) return true;
+  }
+  return false;
 }

@@ -14,6 +14,7 @@ const KEYS: ReadonlyArray<(n: number) => string> = [
   (n) => `n${n.toString(36)}-subscription-renewal`,
   () => "renewal-1",
   (n) => "a".repeat(1 + (n % 12)),
+  (n) => `subscription-renewal-${"x".repeat(n % 200)}`,
   (n) => String(100_000 + n),
 ];
 export const KEY_VARIANTS = KEYS.flatMap((keyOf) => [false, true].map((keyInText) => ({ keyOf, keyInText })));
