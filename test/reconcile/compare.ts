@@ -5,6 +5,10 @@ const AT = "2026-11-30T14:00:00Z";
 /** Covers the records of {@link unknown}. */
 export const DAY = { from: Date.parse("2026-11-30T00:00:00Z"), to: Date.parse("2026-12-01T00:00:00Z") };
 
+export const pairs = (...all: string[]) => all.map((pair) => pair.split("=") as [string, string]);
+export const PAID = { where: [["status", "paid"]] } as const;
+export const STATUS = { where: pairs("status=paid"), failedWhere: pairs("status=failed") };
+
 export function unknown(key: string, stream = "", state = "UNKNOWN"): Seen {
   const address = { namespace: "pay", operation: "charge", stream, key };
   return { address, state, fencingToken: "1", createdAt: AT, startedAt: AT, updatedAt: AT, activeUntil: AT };
