@@ -63,7 +63,7 @@ export class FaultyPostgres implements ChaosStore {
   async inject(fault: Fault, context: FaultContext): Promise<void> {
     if (fault === "cut") await this.#cut();
     else if (fault === "lose") await this.#loseCommitResponses(context);
-    else if (fault === "restart") await this.#primary.stop().then(() => this.#primary.resume());
+    else if (fault === "restart") await this.#restart();
     else await this.#failOver(fault, context);
     await context.during(ALL_LANES);
     await this.settled();
@@ -72,6 +72,14 @@ export class FaultyPostgres implements ChaosStore {
   async remove(): Promise<void> {
     this.link.close();
     await Promise.all([...this.#servers].map((server) => server.remove()));
+  }
+
+  /** A promoted server that restarts before a sidecar has seen it looks like a restore, which needs an operator. */
+  async #restart(): Promise<void> {
+    const isSeen = async () => (await this.#primary.sql("SELECT FROM onceward.run WHERE xid = xmin")).length === 1;
+    await eventually(isSeen, { what: "a sidecar to see the primary" });
+    await this.#primary.stop();
+    await this.#primary.resume();
   }
 
   async #cut(): Promise<void> {
@@ -89,7 +97,7 @@ export class FaultyPostgres implements ChaosStore {
       else left.delete(text);
       return true;
     };
-    await eventually(() => left.size === 0, { what: "commit responses to be lost" });
+    await eventually(() => left.size === 0, { what: "commits; the sidecars' logs say whether the store has stopped" });
     this.link.losesResponseTo = undefined;
   }
 
