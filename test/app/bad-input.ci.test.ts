@@ -9,7 +9,7 @@ import { gzipSync } from "node:zlib";
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from "vitest";
 import { GUARD_CHOICES } from "../support/choices.ts";
 import { type Client, openClient, refusalOf } from "../support/grpc.ts";
-import { bytesField } from "../support/protobuf.ts";
+import { bytesField, numberField } from "../support/protobuf.ts";
 import { freshFolder, killAll, type RunningSidecar, spawnSidecar, startReadyProcess } from "../support/sidecar.ts";
 import { HMAC_SENDER, SENDER_SECRETS, type SignedScheme, sendAs } from "../support/webhook-senders.ts";
 
@@ -170,24 +170,25 @@ describe("a gRPC request", () => {
     ["AdminService/ApplyRun", bytesField(3), "changes: must hold 1 to 500 changes"],
     ["AdminService/ListRecords", bytesField(15), "more_parent_keys: must have at most 1000 keys"],
     ["AdminService/ListRecords", bytesField(2, Buffer.alloc(1000, 1)), "states: must be at most 16"],
+    ["AdminService/ListOutcomes", bytesField(2, Buffer.alloc(1000, 2)), "states: must be at most 16"],
+    ["AdminService/AcceptLoss", bytesField(2), "shards: must be at most 16384"],
     ["IdempotencyService/Begin", bytesField(1, bytesField(4, Buffer.of(0xff))), "address.key: is not valid UTF-8"],
   ])("to %s that repeats one field is rejected", async (method, field, why) => {
     const refusal = await refusalOf(client.raw(`/onceward.v1.${method}`, repeated(field)));
     expect(refusal).toMatchObject({ code: "INVALID_ARGUMENT", message: expect.stringContaining(why) });
   });
 
-  it("completes although its metadata has very many names", async () => {
-    const address = { key: randomUUID() };
-    const { attempt } = await client.begin({ address });
-    const metadata = Object.fromEntries(names(400_000).map((name) => [name, ""]));
-    const request = {
-      address,
-      fencingToken: attempt?.fencingToken ?? "",
-      kind: "SUCCEEDED",
-      result: { metadata },
-    } as const;
-    expect(await client.complete(request)).toMatchObject({ outcome: "STORED" });
-    expect((await client.get({ address })).record?.result?.omitted).toEqual(["metadata"]);
+  it("completes although its metadata has very many names, also if eight arrive together", async () => {
+    const addresses = names(8).map(() => ({ key: randomUUID() }));
+    const started = await Promise.all(addresses.map((address) => client.begin({ address })));
+    const result = bytesField(4, Buffer.concat(names(400_000).map((name) => bytesField(3, bytesField(1, name)))));
+    const complete = (key: string, token = "") =>
+      Buffer.concat([bytesField(1, bytesField(4, key)), numberField(2, BigInt(token)), numberField(3, 1n), result]);
+    const requests = addresses.map(({ key }, n) => complete(key, started[n]?.attempt?.fencingToken));
+    await Promise.all(requests.map((request) => client.raw("/onceward.v1.IdempotencyService/Complete", request)));
+    for (const address of addresses) {
+      expect((await client.get({ address })).record).toMatchObject({ result: { omitted: ["metadata"] } });
+    }
   });
 });
 
@@ -205,6 +206,18 @@ describe("a JSON request", () => {
       status: 400,
       text: expect.stringContaining(why),
     });
+  });
+
+  it("completes although its metadata has very many names, also if eight arrive together", async () => {
+    const result = { metadata: Object.fromEntries(names(400_000).map((name) => [name, ""])) };
+    const addresses = names(8).map(() => ({ key: randomUUID() }));
+    const started = await Promise.all(addresses.map((address) => client.begin({ address })));
+    const bodies = addresses.map((address, n) => {
+      return JSON.stringify({ address, fencingToken: started[n]?.attempt?.fencingToken, kind: "SUCCEEDED", result });
+    });
+    for (const response of await Promise.all(bodies.map((body) => call("IdempotencyService/Complete", body)))) {
+      expect(response).toEqual({ status: 200, text: expect.stringContaining('"omitted":["metadata"]') });
+    }
   });
 
   it("enqueues nested arrays, and reads their type for the filter", async () => {

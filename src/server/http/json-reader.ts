@@ -4,6 +4,7 @@
  */
 import type { Field } from "../../api/contract-tables.ts";
 import { keptItems } from "../../api/list-limits.ts";
+import { MAP_NAMES_MAX } from "../../api/protobuf-reader.ts";
 import { emptyMessage, fieldsOf, snakeCase } from "../../api/table-codec.ts";
 import { invalidArgument, OncewardError, type Violation } from "../../base/errors.ts";
 import { jsonMistake } from "../../base/json-mistake.ts";
@@ -106,7 +107,9 @@ function setField(message: Message, type: string, field: Field, { value, path, n
 
 function readMap(entries: Message, { value, path, note }: Given): void {
   if (!isObject(value)) note(path, 'must be an object of strings, such as {"name":"value"}');
+  let names = 0;
   for (const [name, one] of value.properties()) {
+    if (!(name in entries) && ++names > MAP_NAMES_MAX) return;
     if (!name.isWellFormed()) note(path, "has a name that is not valid UTF-8");
     entries[name] = readText(one.scalar(), `${path}.${name}`, note);
   }

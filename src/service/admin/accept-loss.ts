@@ -1,7 +1,7 @@
 import type { AcceptLossRequest__Output } from "../../api/gen/onceward/v1/AcceptLossRequest.ts";
 import type { AcceptLossResponse } from "../../api/gen/onceward/v1/AcceptLossResponse.ts";
 import { OncewardError } from "../../base/errors.ts";
-import { OWNER_BYTES_MAX } from "../../base/limits.ts";
+import { LOSS_SHARDS_MAX, OWNER_BYTES_MAX } from "../../base/limits.ts";
 import { WHOLE_STORE } from "../../domain/operator/audit.ts";
 import { auditedCredential } from "../access/identity.ts";
 import type { Caller } from "../caller.ts";
@@ -24,6 +24,7 @@ export async function acceptLoss(
   }
   const fields = new FieldChecks();
   const actor = fields.text("actor", request.actor, { min: 0, max: OWNER_BYTES_MAX });
+  if (request.shards.length > LOSS_SHARDS_MAX) fields.reject("shards", `must be at most ${LOSS_SHARDS_MAX}`);
   fields.check();
   const { lossConfirmation } = deps.store;
   const isWanted = (name: string) => request.shards.length === 0 || request.shards.includes(name);

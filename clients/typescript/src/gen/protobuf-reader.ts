@@ -15,6 +15,11 @@ const REPLACEMENT = "\ufffd";
 const WITHIN = "";
 /** The maximum length of that list. A request with one such path is rejected, so more add nothing but memory. */
 const INVALID_PATHS_MAX = 100;
+/**
+ * The most names that a decoder keeps of a map. So many exceed the 8 KiB of a result's metadata, which is then dropped
+ * or rejected, so more add nothing but memory.
+ */
+export const MAP_NAMES_MAX = 8194;
 /** The maximum length of a cached string, in bytes. Decoding a longer string is faster than comparing it. */
 const CACHED_BYTES_MAX = 64;
 const ASCII = /^[ -~]*$/;
@@ -63,6 +68,9 @@ export class ProtobufReader {
   #wireType = 0;
   #numberAt = 0;
   #invalid: string[] | undefined;
+  /** The map that was read last, and the number of its names. */
+  #map: object | undefined;
+  #mapNames = 0;
   /** The number of the current field. */
   field = 0;
 
@@ -131,7 +139,9 @@ export class ProtobufReader {
       else this.skip();
     }
     this.#end = outer;
-    map[key] = value;
+    if (map !== this.#map) this.#mapNames = 0;
+    this.#map = map;
+    if (key in map || ++this.#mapNames <= MAP_NAMES_MAX) map[key] = value;
   }
 
   boolean(): boolean {
