@@ -66,6 +66,17 @@ export class Shard {
   }
 
   /**
+   * False if the shard no longer has the data that was served, as after a flush. The next command then waits until a
+   * probe has stopped the shard or recorded the loss. @throws STORE_UNAVAILABLE unless the shard is served.
+   */
+  async checkData(): Promise<boolean> {
+    const marker = await this.send("get", this.keys.generation);
+    const isSame = Buffer.isBuffer(marker) && marker.includes(this.monitor.lastServed.generation);
+    if (!isSame) this.monitor.noteMissingWrite();
+    return isSame;
+  }
+
+  /**
    * Lets `request` send one command to the shard's server. If a lane is redirected, `request` is retried once on the
    * new server. @throws STORE_UNAVAILABLE unless the shard is served.
    */
