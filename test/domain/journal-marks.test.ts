@@ -1,10 +1,10 @@
 import { describe, expect, it } from "vitest";
 import { parseJournalRow } from "../../src/domain/operator/journal.ts";
-import { type Mark, Marks, markRow } from "../../src/domain/operator/journal-marks.ts";
+import { type Mark, Marks, markRow, type Switch } from "../../src/domain/operator/journal-marks.ts";
 import { DAY } from "../support/commands.ts";
 
 const namespace = "pay";
-const on = (at: number, keepMs = DAY): Mark => ({ kind: "switch", namespace, at, keepMs, from: at + 10 });
+const on = (at: number, keepMs = DAY): Switch => ({ kind: "switch", namespace, at, keepMs, from: at + 10 });
 const off = (at: number) => on(at, 0);
 const hole = (reason: "EXPIRED" | "NOT_WRITTEN", from: number, to: number): Mark => {
   return { kind: "hole", namespace, reason, from, to };
@@ -70,4 +70,23 @@ describe("the holes of a journal", () => {
 
 it.each(["", "x", '0000000000001id["sz",1,0,"","","k"]', '0000000000001id["sc",1,0]'])("rejects the row %j", (row) => {
   expect(parseJournalRow(namespace, row)).toBeUndefined();
+});
+
+describe("the settings that survive the loss of a shard", () => {
+  it("are the last switch that is on, and a later one that is off", () => {
+    expect(stored(on(100), off(200), on(300, 2 * DAY)).settings()).toEqual([on(300, 2 * DAY)]);
+    expect(stored(on(100), off(200), on(300), off(400)).settings()).toEqual([on(300), off(400)]);
+  });
+
+  it.each([
+    ["an empty store", [], on(100), true],
+    ["a store with an older setting", [on(50)], on(100), true],
+    ["a store that is off since, and has no retention", [off(200)], on(100), true],
+    ["a store that was on before", [on(50)], off(100), true],
+    ["a store that has it", [on(100)], on(100), false],
+    ["a store with a later setting", [on(200, 2 * DAY)], on(100), false],
+    ["a store that is on since", [on(200)], off(100), false],
+  ])("are restored only if they are missing: %s", (_, marks, copy, isMissing) => {
+    expect(stored(...marks).lacks(copy)).toBe(isMissing);
+  });
 });

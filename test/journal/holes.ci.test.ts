@@ -3,7 +3,18 @@ import { afterEach, describe, expect, it, onTestFinished } from "vitest";
 import { releasedClient, releasedPath } from "../contract/tree.ts";
 import { acceptLoss, gapsOf, POLL, readySidecar, redis, runEffects, sidecarOn } from "../copy/lab.ts";
 import { killAll, startReadyProcess } from "../support/sidecar.ts";
-import { ALL_STORES, JOURNAL, keysIn, pay, published, reasonsIn, SHARED_STORES, STORES, started } from "./lab.ts";
+import {
+  ALL_STORES,
+  covers,
+  JOURNAL,
+  keysIn,
+  pay,
+  published,
+  reasonsIn,
+  SHARED_STORES,
+  STORES,
+  started,
+} from "./lab.ts";
 import { readJournal } from "./read.ts";
 
 afterEach(killAll);
@@ -25,13 +36,6 @@ async function released(store: string) {
     await process.exited;
   };
   return { call, stop };
-}
-
-function covers(holes: Awaited<ReturnType<typeof readJournal>>["holes"], reason: string, time: number): boolean {
-  const end = (text: string | undefined) => (text === undefined ? Infinity : Date.parse(text));
-  return holes.some(
-    (hole) => hole.reason === reason && Date.parse(hole.from ?? "1970") <= time && time <= end(hole.to),
-  );
 }
 
 describe.each(ALL_STORES)("the journal on the store %s", SLOW, (name) => {

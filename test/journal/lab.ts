@@ -63,3 +63,11 @@ export async function pay({ call }: Pick<Sidecar, "call">, key: string, { namesp
   await call("IdempotencyService/Complete", { address, fencingToken, kind: "SUCCEEDED", result: { body: "paid" } });
   return fencingToken;
 }
+
+/** True if a hole with this reason contains the time. */
+export function covers(holes: readonly Messages["JournalHole"][], reason: string, time: number): boolean {
+  const end = (text: string | undefined) => (text === undefined ? Infinity : Date.parse(text));
+  return holes.some(
+    (hole) => hole.reason === reason && Date.parse(hole.from ?? "1970") <= time && time <= end(hole.to),
+  );
+}

@@ -75,6 +75,20 @@ export class Marks {
     return own?.keepMs ?? Math.max(0, ...this.#of(name, "covered").map(({ keepMs }) => keepMs));
   }
 
+  /** The switches that give each namespace its setting and its retention: the last that is on, and a later `off`. */
+  settings(): Switch[] {
+    return this.namespaces().flatMap((name) => {
+      const switches = this.#switches(name);
+      const lastOn = switches.findLast(isOn);
+      return switches.filter((one) => one === lastOn || one === switches.at(-1));
+    });
+  }
+
+  /** True if one of {@link settings} would be missing or older without this switch. */
+  lacks(change: Switch): boolean {
+    return !this.#switches(change.namespace).some((one) => one.at >= change.at && (isOn(one) || !isOn(change)));
+  }
+
   /** The holes that were recorded for this namespace alone. */
   recorded(name: string, reason: Hole["reason"]): Hole[] {
     return this.#of(name, "hole").filter((hole) => hole.reason === reason);

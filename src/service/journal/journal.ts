@@ -14,19 +14,20 @@ import { isOn, type Switch } from "../../domain/operator/journal-marks.ts";
 import type { IdempotencyStore } from "../../store/port.ts";
 import { RENEW_MS } from "../deployment/board.ts";
 import { readNamespaceNotes } from "../deployment/peers.ts";
-import { type JournalDeps, readMarks, writeMark } from "./marks.ts";
+import { type JournalDeps, NOTICE_MS, readMarks, writeMark } from "./marks.ts";
 import { JournalUpkeep } from "./upkeep.ts";
 
 const READ_EVERY_MS = 3000;
 const RETRY_MS = 250;
 /** A sidecar that has not read the marks for this long may have missed a switch, ms. */
 const STALE_MS = 7000;
-/** After this time every sidecar has read a switch or is stale, ms. The rest is for calls in flight and clock skew. */
-const NOTICE_MS = 10_000;
 /** How long a start, or a call to a store that does not serve yet, waits for the marks, ms. */
 const WAIT_MS = 1000;
 /** The same for the first calls and a shutdown if the store serves. Its own timeout is usually shorter. */
 const SERVING_WAIT_MS = 5000;
+const TOO_MANY_NAMESPACES =
+  `ONCEWARD_JOURNAL applies to at most ${JOURNAL_NAMESPACES_MAX} namespaces, so this one and further ones may have no ` +
+  "journal: set journal for each of them under namespaces in the settings file";
 
 export class Journal {
   readonly #deps: JournalDeps;
@@ -166,7 +167,7 @@ export class Journal {
       this.#own.set(namespace, { keepMs, isPublished: false });
       return true;
     }
-    if (!this.#hasWarned) logger.warn({ namespace }, "too many namespaces: list those that need a journal in the file");
+    if (!this.#hasWarned) logger.warn({ namespace }, TOO_MANY_NAMESPACES);
     this.#hasWarned = true;
     return false;
   }
@@ -216,6 +217,7 @@ export class Journal {
       this.#skipped.delete(namespace);
     }
     if (this.#switches.size > 0) this.#upkeep.start();
+    this.#upkeep.compareCopies([...this.#switches.values()]);
   }
 
   /**

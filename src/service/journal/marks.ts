@@ -7,7 +7,9 @@ import type { ServiceDeps } from "../context.ts";
 export type JournalDeps = Pick<ServiceDeps, "store" | "settings" | "clock" | "logger">;
 
 /** Sidecars remove redundant marks, so a store has a few for each namespace and incident. */
-const MARKS_MAX = 100_000;
+export const MARKS_MAX = 100_000;
+/** After this time every sidecar has read a switch or is stale, ms. The rest is for calls in flight and clock skew. */
+export const NOTICE_MS = 10_000;
 
 export async function readMarks(indexes: IndexStore): Promise<Marks> {
   const rows = await indexes.read(JOURNAL_MARKS, indexes.partOf(FIRST_SLOT), { limit: MARKS_MAX });

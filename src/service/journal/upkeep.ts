@@ -2,10 +2,11 @@
 import { monotonicMs } from "../../base/clock.ts";
 import { runEvery } from "../../base/wait.ts";
 import { journalOf, journalTime } from "../../domain/operator/journal.ts";
-import { type Marks, markRow } from "../../domain/operator/journal-marks.ts";
+import { type Marks, markRow, type Switch } from "../../domain/operator/journal-marks.ts";
 import { type IndexName, REMOVED_ROWS_MAX } from "../../store/indexes/port.ts";
 import { type JournalDeps, lostMarks, readMarks, removeMarks, writeMark } from "./marks.ts";
 import { OldSidecars } from "./old-sidecars.ts";
+import { SettingCopies } from "./setting-copies.ts";
 
 const CHECK_EVERY_MS = 3000;
 const SWEEP_EVERY_MS = 60_000;
@@ -13,6 +14,7 @@ const SWEEP_EVERY_MS = 60_000;
 export class JournalUpkeep {
   readonly #deps: JournalDeps;
   readonly #oldSidecars: OldSidecars;
+  readonly #copies: SettingCopies;
   /** The jobs that have not ended. One that is slow or fails does not hold up the others. */
   readonly #running = new Map<string, Promise<void>>();
   #swept = { at: -Infinity, settings: "" };
@@ -22,6 +24,7 @@ export class JournalUpkeep {
   constructor(deps: JournalDeps) {
     this.#deps = deps;
     this.#oldSidecars = new OldSidecars(deps);
+    this.#copies = new SettingCopies(deps);
   }
 
   /** Does nothing if it has been started before. */
@@ -31,6 +34,11 @@ export class JournalUpkeep {
     this.#check();
   }
 
+  /** Needs no {@link start}, because a store that has lost its setting seems to have no journal. */
+  compareCopies(known: readonly Switch[]): void {
+    if (!this.#isClosed) this.#run("copies", () => this.#copies.compare(known));
+  }
+
   /** Resolves when the running check for a rollback has ended, if there is one. */
   async watched(): Promise<void> {
     await this.#running.get("watch");
@@ -38,11 +46,13 @@ export class JournalUpkeep {
 
   async close(): Promise<void> {
     this.#isClosed = true;
-    if (this.#stop === undefined) return;
-    this.#stop();
+    this.#stop?.();
     await Promise.all(this.#running.values());
+    if (this.#stop === undefined) return;
     this.#run("watch", () => this.#oldSidecars.endWatch());
-    await this.#running.get("watch");
+    // The next sidecar may start only after the gap window.
+    this.#run("marks", async () => this.#markLosses(await readMarks(this.#deps.store.indexes)));
+    await Promise.all(this.#running.values());
   }
 
   #check(): void {

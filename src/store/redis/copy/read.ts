@@ -5,7 +5,7 @@ import { readInboxSource, type StoredSource } from "../../copy/inbox.ts";
 import { type Item, NO_BYTES, PAGE_BYTES, type RemovalItem } from "../../copy/items.ts";
 import type { Page } from "../../copy/port.ts";
 import { slotIn } from "../../copy/records.ts";
-import { type IndexName, SIDECAR_INDEX } from "../../indexes/port.ts";
+import { type IndexName, JOURNAL_SETTINGS, SIDECAR_INDEX } from "../../indexes/port.ts";
 import { inboxSlot, queuesKey, SourceKeys } from "../inbox/keys.ts";
 import { tagOf } from "./key-kinds.ts";
 import { type CopyShard, type RedisSide, SCRIPTS } from "./side.ts";
@@ -71,7 +71,7 @@ export async function* readStreamKeys(shard: CopyShard, found: readonly FoundKey
 }
 
 export async function* readIndex(shard: CopyShard, { key, name }: FoundKey): AsyncGenerator<Page> {
-  if (name === SIDECAR_INDEX) return;
+  if (name === SIDECAR_INDEX || name === JOURNAL_SETTINGS) return;
   for (let from = "-"; ;) {
     const rows = await range(shard, key, from, "+", "BYLEX", "LIMIT", 0, ROWS_PER_PAGE);
     yield { items: rows.map((row) => ({ kind: "row", index: name as IndexName, row })) }; // key-kinds.ts checks it

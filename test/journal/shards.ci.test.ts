@@ -1,0 +1,3 @@
+import { flushCases } from "./shards.cases.ts";
+
+flushCases("shards");
