@@ -1,0 +1,3 @@
+import { settingCases } from "./settings.cases.ts";
+
+settingCases("cluster", "postgres");
