@@ -26,8 +26,8 @@ const WAIT_MS = 1000;
 /** The same for the first calls and a shutdown if the store serves. Its own timeout is usually shorter. */
 const SERVING_WAIT_MS = 5000;
 const TOO_MANY_NAMESPACES =
-  `ONCEWARD_JOURNAL applies to at most ${JOURNAL_NAMESPACES_MAX} namespaces, so this one and further ones may have no ` +
-  "journal: set journal for each of them under namespaces in the settings file";
+  `ONCEWARD_JOURNAL applies to at most ${JOURNAL_NAMESPACES_MAX} namespaces, so this one and further ones may ` +
+  "have no journal: set journal for each of them under namespaces in the settings file";
 
 export class Journal {
   readonly #deps: JournalDeps;

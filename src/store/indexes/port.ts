@@ -14,7 +14,7 @@ export const NAMESPACE_INDEX: IndexName = "namespaces:";
 export const SIDECAR_INDEX: IndexName = "namespaces:sidecars";
 /** Which periods the journals cover: see `domain/operator/journal-marks.ts`. */
 export const JOURNAL_MARKS: IndexName = "namespaces:journal";
-/** On every part but the first: see `service/journal/setting-copies.ts`. Sidecars write it again, so it is not copied. */
+/** On every part but the first: see `service/journal/setting-copies.ts`. It is left out of `onceward copy`. */
 export const JOURNAL_SETTINGS: IndexName = "namespaces:journal-settings";
 /** When sidecars with a journal have run: see `service/journal/old-sidecars.ts`. Their loss is not reported. */
 export const JOURNAL_WATCHES: IndexName = "namespaces:watches";
