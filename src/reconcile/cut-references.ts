@@ -11,6 +11,7 @@ const START_LENGTH = 8;
 const JOINED_LENGTH = 12;
 const JOINED_AFTER_MAX = 14;
 const RUN = /[\da-f][\da-f-]{7,}/gi;
+const WRAP = /(?<=[\da-f])\s\s?(?=[\da-f])/gi;
 
 export class CutReferences {
   /** The starts of downstream keys, at both lengths. */
@@ -28,17 +29,22 @@ export class CutReferences {
     }
   }
 
-  add({ cells, place, owners, hasFailed }: SearchedRow): void {
-    const doubts = this.#doubts[hasFailed ? "failed" : "open"];
-    const keep = (start: string) => {
-      // Records that share a row stay undecided anyway.
-      if (doubts.has(start) || (owners[0] !== undefined && startsOf(owners[0]).includes(start))) return;
-      doubts.set(detached(start), { note: `${place} has the start of this key inside a text` });
-    };
-    for (const cell of cells) {
+  add(row: SearchedRow): void {
+    for (const cell of row.cells) {
       if (cell.length < START_LENGTH) continue;
-      for (const run of stripAnsi(cell).match(RUN) ?? []) this.#search(run.toLowerCase(), keep);
+      const text = stripAnsi(cell);
+      for (const run of text.match(RUN) ?? []) this.#search(run.toLowerCase(), row);
+      for (const { index, 0: space } of text.matchAll(WRAP)) {
+        this.addSplit(text.slice(Math.max(0, index - JOINED_LENGTH), index), text.slice(index + space.length), row);
+      }
     }
+  }
+
+  /** Searches where two lines or cells meet, because a bank may wrap a text within a reference. */
+  addSplit(left: string, right: string, row: SearchedRow): void {
+    const head = /^[\da-f]{1,11}/i.exec(right)?.[0];
+    const tail = head && /[\da-f]+$/i.exec(left.slice(1 - JOINED_LENGTH))?.[0];
+    if (tail) this.#search(`${tail}${head}`.toLowerCase(), row);
   }
 
   /** After the last file: why the record must not be released, if so. */
@@ -50,13 +56,20 @@ export class CutReferences {
       .find((doubt) => doubt !== undefined);
   }
 
-  #search(run: string, keep: (start: string) => void): void {
+  #search(run: string, row: SearchedRow): void {
     for (let from = 0; from <= JOINED_AFTER_MAX && from + START_LENGTH <= run.length; from++) {
       const isAlone = from === 0 || run[from - 1] === "-";
       const start = run.slice(from, from + (isAlone ? START_LENGTH : JOINED_LENGTH));
-      if ((isAlone || start.length === JOINED_LENGTH) && this.#references.has(start)) keep(start);
-      if (isAlone && this.#uuids.has(start) && !UUID.test(run)) keep(run.slice(from));
+      if ((isAlone || start.length === JOINED_LENGTH) && this.#references.has(start)) this.#keep(start, row);
+      if (isAlone && this.#uuids.has(start) && !UUID.test(run)) this.#keep(run.slice(from), row);
     }
+  }
+
+  #keep(start: string, { place, owners, hasFailed }: SearchedRow): void {
+    const doubts = this.#doubts[hasFailed ? "failed" : "open"];
+    // Records that share a row stay undecided anyway.
+    if (doubts.has(start) || (owners[0] !== undefined && startsOf(owners[0]).includes(start))) return;
+    doubts.set(detached(start), { note: `${place} has the start of this key inside a text` });
   }
 }
 

@@ -6,6 +6,7 @@ import stripAnsi from "strip-ansi";
 import type { Doubt, Subject } from "./changed-keys.ts";
 import { CutReferences } from "./cut-references.ts";
 import { FirstVisits } from "./first-visits.ts";
+import { HiddenKeys } from "./hidden-keys.ts";
 import { KeyFilter } from "./key-filter.ts";
 import { KeySearch } from "./key-search.ts";
 import type { SearchedRow } from "./other-columns.ts";
@@ -16,6 +17,9 @@ import { SpreadsheetKeys } from "./spreadsheet-keys.ts";
 
 /** A shorter key occurs inside other words by chance. */
 const DISTINCT_MIN = 6;
+/** Unless it has a letter and a digit, and the word has no other digit: `A17` in `REFA17`. */
+const CODE = /^(?=.*\d).*[a-z]/i;
+const LABEL_MAX = 16;
 
 export interface FileStart {
   readonly file: string;
@@ -31,6 +35,7 @@ export class Mentions {
   readonly #search: KeySearch;
   readonly #shortKeys: ShortKeys;
   readonly #references: CutReferences;
+  readonly #hidden: HiddenKeys;
   /** Lacks the short numbers, whose digits most rows have inside an amount or a date. */
   readonly #filter = new KeyFilter();
   readonly #visits = new FirstVisits<Subject>();
@@ -48,6 +53,7 @@ export class Mentions {
     this.#keys = new Set(subjects.flatMap(({ forms }) => keysOf(forms)));
     this.#shortKeys = new ShortKeys(this.#keys);
     this.#references = new CutReferences(subjects);
+    this.#hidden = new HiddenKeys(similar, this.#references);
     this.#inSkippedNumbers = new SpreadsheetKeys(this.#keys);
     this.#search = new KeySearch(this.#keys);
     for (const key of this.#keys) if (!SHORT_NUMBER.test(key)) this.#filter.add(key, key.length);
@@ -55,6 +61,7 @@ export class Mentions {
 
   startFile({ file, header, skipped, separator }: FileStart): void {
     this.#shortKeys.startFile(header);
+    this.#hidden.startFile(header);
     this.#separator = separator;
     this.#joiner = [...this.#keys].some((key) => key.includes(separator)) ? separator : undefined;
     for (const [at, line] of skipped.entries()) {
@@ -63,11 +70,11 @@ export class Mentions {
       const note = `row ${at + 1} of ${file} has this key, but ${role}. Check the header row`;
       const keep = (found: string | Subject) => this.#inSkipped.has(found) || this.#inSkipped.set(found, { note });
       const text = stripAnsi(line);
-      this.#references.add({ cells: [text], place: `row ${at + 1} of ${file}`, owners: [], hasFailed: false });
+      const row = { cells: [text], place: `row ${at + 1} of ${file}`, owners: [], hasFailed: false };
+      this.#references.add(row);
+      this.#hidden.add(row);
       for (const one of new Set([line, text, text.replaceAll('""', '"')])) this.#find(one, keep);
-      this.#similar.findInside(text, (subjects, how) => {
-        if (how === "same" || how === "longer") for (const subject of this.#visits.of(subjects, this)) keep(subject);
-      });
+      for (const subjects of this.#similar.inside(text)) for (const one of this.#visits.of(subjects, this)) keep(one);
       for (const cell of text.split(separator)) this.#findChanged(cell.replaceAll('"', "").trim(), keep);
     }
   }
@@ -90,6 +97,7 @@ export class Mentions {
     const { cells, place } = row;
     this.#shortKeys.add(row);
     this.#references.add(row);
+    this.#hidden.add(row);
     const texts = this.#joiner === undefined ? cells : [cells.join(this.#joiner)];
     for (let at = 0; at < texts.length; at++) {
       if (texts[at] === this.#above[at]) continue;
@@ -99,7 +107,7 @@ export class Mentions {
       if (!this.#filter.mayContainKey()) continue;
       this.#find(text, (key) => {
         if (SHORT_NUMBER.test(key) || this.#inRows.has(key)) return;
-        this.#inRows.set(key, { note: `${place} has this key, but not alone in the key column` });
+        this.#inRows.set(key, { note: `${place} has this key, but not alone in the key column`, place });
       });
     }
     this.#above = texts;
@@ -110,7 +118,7 @@ export class Mentions {
     const lineEnd = cell.indexOf("\n");
     if (lineEnd < 0 || !cell.includes(this.#separator, lineEnd)) return;
     const note = `${place} has this key in a cell with several lines, which may be rows. Check its quotation marks`;
-    this.#find(cell.slice(lineEnd), (key) => this.#inSkipped.has(key) || this.#inSkipped.set(key, { note }));
+    this.#find(cell.slice(lineEnd), (key) => this.#inSkipped.has(key) || this.#inSkipped.set(key, { note, place }));
   }
 
   /** After the last file: why the record must not be released, if so. */
@@ -119,13 +127,15 @@ export class Mentions {
     const skipped = [...keys, subject].map((one) => this.#inSkipped.get(one));
     const inRows = subject.hasRow ? [] : keys.map((key) => this.#inRows.get(key));
     const found = [...skipped, ...inRows].find((doubt) => doubt !== undefined);
-    return found ?? this.#shortKeys.doubt(subject) ?? this.#references.doubt(subject);
+    return found ?? this.#shortKeys.doubt(subject) ?? this.#references.doubt(subject) ?? this.#hidden.doubt(subject);
   }
 
   #find(text: string, found: (key: string) => void): void {
-    const keys = this.#search.find(text, ({ length }, from) => {
-      const continues = length < DISTINCT_MIN ? continuesWord : continuesNumber;
-      return !continues(text, from) && !continues(text, from + length);
+    const keys = this.#search.find(text, (key, from) => {
+      const end = from + key.length;
+      if (continuesNumber(text, from) || continuesNumber(text, end)) return false;
+      if (key.length >= DISTINCT_MIN || !(continuesWord(text, from) || continuesWord(text, end))) return true;
+      return CODE.test(key) && isAmongLetters(text, from, end);
     });
     for (const key of keys) found(key);
   }
@@ -139,6 +149,11 @@ function continuesNumber(text: string, at: number): boolean {
 function continuesWord(text: string, at: number): boolean {
   const isInWord = (code: number) => isDigit(code) || ((code | 0x20) >= 0x61 && (code | 0x20) <= 0x7a);
   return isInWord(text.charCodeAt(at - 1)) && isInWord(text.charCodeAt(at));
+}
+
+function isAmongLetters(text: string, from: number, end: number): boolean {
+  const before = text.slice(Math.max(0, from - LABEL_MAX), from);
+  return !/\d[a-z]*$/i.test(before) && !/^[a-z]*\d/i.test(text.slice(end, end + LABEL_MAX));
 }
 
 function isDigit(code: number): boolean {

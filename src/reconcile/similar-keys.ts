@@ -172,6 +172,13 @@ export class SimilarKeys<Item> {
     if (this.#mayContainKey(cell)) this.#findInside(shapeOf(cell), found);
   }
 
+  /** For each whole key that the cell contains, the stored list of its items. */
+  inside(cell: string): Set<readonly Item[]> {
+    const lists = new Set<readonly Item[]>();
+    this.findInside(cell, (items, how) => (how === "same" || how === "longer") && lists.add(items));
+    return lists;
+  }
+
   #mayContainKey(cell: string): boolean {
     this.#filter.read(/[^ -~]|\\/.test(cell) ? shapeOf(cell).text : cell);
     return this.#filter.mayContainKey();

@@ -86,6 +86,62 @@ describe("the start of a key", () => {
   });
 });
 
+describe("a key that a bank wraps or encodes", () => {
+  const KEYS = ["2026-11/seller-28", "Müller-110", "4711", "918273645", "A17", "a&b-1001"];
+  const withNotes = (...cells: readonly string[]) =>
+    `key,status,Text 1,Text 2\nx,paid,${cells.map((cell) => `"${cell.replaceAll('"', '""')}"`).join()}\n`;
+  const missingIn = async (key: string, file: string) => (await compare([key, "unpaid-5"], file, TRUSTING)).missing;
+  const coded = (key: string, code: (unit: number) => string) =>
+    key.replace(/[^a-z]/gi, (char) => code(char.charCodeAt(0)));
+
+  it.each<[string, (key: string) => string]>([
+    ["a subfield of MT940", (key) => `166?00UEBERWEISUNG?20${key}?21Payout`],
+    ["two subfields", (key) => `?20Payout ${key.slice(0, -1)}?21${key.slice(-1)} May`],
+    ["a URL", (key) => `https://shop.example/p?ref=${encodeURIComponent(key)}&x=1`],
+    ["a URL with a space", (key) => `Payout%20${encodeURIComponent(key)}`],
+    ["JSON", (key) => `{"ref": "${coded(key, (unit) => `\\u${unit.toString(16).padStart(4, "0")}`)}"}`],
+    ["XML", (key) => `<Ref>${coded(key, (unit) => (unit === 38 ? "&amp;" : `&#${unit};`))}</Ref>`],
+    ["one word with its label", (key) => `EREF${key}SVWZ`],
+  ])("is never missing in %s, in a row or above the header", async (how, textOf) => {
+    // Two numbers with a break between them are not one key.
+    for (const key of KEYS.filter((one) => how !== "two subfields" || one.length > 9)) {
+      for (const text of [textOf(key), textOf(sent(key).slice(0, 18))]) {
+        for (const file of [withNotes(text), `"${text.replaceAll('"', '""')}"\n${withNotes("")}`]) {
+          expect(await missingIn(key, file), file).toEqual(["unpaid-5"]);
+        }
+      }
+    }
+  });
+
+  it("is never missing, wherever a line or a cell ends within it", async () => {
+    const key = "2026-11/seller-28";
+    for (const name of [key, sent(key).slice(0, 18), sent(key).slice(0, 35)]) {
+      for (let at = 1; at < name.length; at++) {
+        const [left, right] = [`Auszahlung Markt Nord ${name.slice(0, at)}`, `${name.slice(at)} Vielen Dank`];
+        for (const cells of [[left, right], [`${left} ${right}`], [`${left}\r\n${right}`]]) {
+          expect(await missingIn(key, withNotes(...cells)), String(cells)).toEqual(["unpaid-5"]);
+        }
+      }
+    }
+  });
+
+  it("prevents the retry that another, failed row would allow", async () => {
+    const file = "key,status,note\na/1001,failed,ref=a%2F1001\n";
+    const options = { ...TRUSTING, failedWhere: [["status", "failed"]] } as const;
+    expect((await compare(["a/1001"], file, options)).failed).toEqual(["a/1001"]);
+    expect((await compare(["a/1001"], `${file}x,paid,ref=a%2F1001\n`, options)).undecided).toEqual(["a/1001"]);
+  });
+
+  it.each([
+    ["an amount after another key", "2026-11/payout/seller-17", "key,amount,status\n2026-11/payout/seller-1,7,paid\n"],
+    ["a number after a short cell", "seller-17", "key,batch,status\nseller-1,7,paid\n"],
+    ["an id with other digits", "A17", paid("tr_9xA17k2")],
+  ])("is not made of %s", async (_what, key, file) => {
+    const uncut = `${file}${"a-longer-key-".repeat(3)}\n`;
+    expect((await compare([key], uncut, TRUSTING)).missing).toEqual([key]);
+  });
+});
+
 describe("an export in which no row names an unfinished record", () => {
   const run = (call: ReadCall, file: string, options: Partial<ReconcileOptions> = {}) =>
     reconcile([unknown("held")], [fileOf(file)], { ...OPTIONS, ...options }, { call });
