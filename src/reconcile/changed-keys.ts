@@ -22,6 +22,8 @@ export interface KeyHint extends KeyOptions {
 
 export interface Doubt {
   readonly note: string;
+  /** Such as `row 7`. `Mentions` sets it for each row below the header. */
+  readonly place?: string;
   readonly hint?: KeyHint | undefined;
 }
 

@@ -14,8 +14,15 @@ export interface Conditions {
   readonly undecidedWhere?: Pairs | undefined;
   /** Values of other kinds of rows, such as credits. A verification skips such a row unless it names a record. */
   readonly otherWhere?: Pairs | undefined;
+  /** Values of rows that are never a payment or a return, such as fees. A verification always skips such a row. */
+  readonly ignoreWhere?: Pairs | undefined;
   /** No column without a condition is a status. */
   readonly allSucceeded?: boolean | undefined;
+}
+
+/** The values that leave their row undecided, unless a verification skips it. */
+export function undecidedPairs({ undecidedWhere = [], otherWhere = [], ignoreWhere = [] }: Conditions): Pairs {
+  return [...undecidedWhere, ...otherWhere, ...ignoreWhere];
 }
 
 export type Meaning = "happened" | "failed" | "started" | "undecided";

@@ -69,7 +69,7 @@ export class CutReferences {
     const doubts = this.#doubts[hasFailed ? "failed" : "open"];
     // Records that share a row stay undecided anyway.
     if (doubts.has(start) || (owners[0] !== undefined && startsOf(owners[0]).includes(start))) return;
-    doubts.set(detached(start), { note: `${place} has the start of this key inside a text` });
+    doubts.set(detached(start), { note: `${place} has the start of this key inside a text`, place });
   }
 }
 

@@ -1,7 +1,7 @@
 /** Reads the rows of an export's files, and finds its status columns. `reconcile` and `verify` both read through it. */
 import { CsvError, foldedName } from "../csv/read.ts";
 import { SEPARATORS } from "../csv/separators.ts";
-import { foldedValue, type NamedValues, namedValues } from "./conditions.ts";
+import { foldedValue, type NamedValues, namedValues, undecidedPairs } from "./conditions.ts";
 import type { Place } from "./evidence.ts";
 import { type Cell, type Columns, type ExportRow, ExportRows } from "./export-rows.ts";
 import { type ExportFile, type ReadFile, readFile } from "./files.ts";
@@ -71,7 +71,7 @@ export class ExportReader {
         const { number } = csvRow;
         if (this.#hasSeveralFiles && this.repeated.isInEarlierFile(row.cells, number)) return;
         const records = add(row, this.placeOf(name, number));
-        this.#hasNamedRow ||= row.isOther || (row.meaning !== "undecided" && row.key.trim() !== "");
+        this.#hasNamedRow ||= row.kind !== undefined || (row.meaning !== "undecided" && row.key.trim() !== "");
         if (!row.isCutOff) countValues(row.cells, records);
       };
     });
@@ -129,8 +129,8 @@ export class ExportReader {
 
   /** True if a row can count as happened with this folded value, although `where` does not name its column. */
   #passes(column: string, value: string): boolean {
-    const { where = [], undecidedWhere = [], otherWhere = [], allSucceeded } = this.#options;
-    const isUndecided = [...undecidedWhere, ...otherWhere].some(
+    const { where = [], allSucceeded } = this.#options;
+    const isUndecided = undecidedPairs(this.#options).some(
       (pair) => foldedName(pair[0]) === foldedName(column) && foldedValue(pair[1]) === value,
     );
     if (isUndecided || this.#isSelecting(column)) return false;

@@ -2,7 +2,15 @@
 
 import stripAnsi from "strip-ansi";
 import { CsvError, type CsvRow, columnIndex } from "../csv/read.ts";
-import { type Conditions, foldedValue, type Meaning, type NamedValues, type Pairs, rowMeaning } from "./conditions.ts";
+import {
+  type Conditions,
+  foldedValue,
+  type Meaning,
+  type NamedValues,
+  type Pairs,
+  rowMeaning,
+  undecidedPairs,
+} from "./conditions.ts";
 import { isAlwaysStatus, isNoStatus, isPlainSuccess, roleOf } from "./status-columns.ts";
 
 /** An invalid byte, or appended UTF-16, which has a NUL before a letter. NULs that only pad a cell are valid. */
@@ -22,8 +30,8 @@ export interface ExportRow {
   readonly key: string;
   readonly result: string;
   readonly meaning: Meaning;
-  /** It has a value of `otherWhere`, and so is undecided. */
-  readonly isOther: boolean;
+  /** Set if it is undecided because of `ignoreWhere`, or of `otherWhere` without a value of `failedWhere`. */
+  readonly kind: "ignored" | "other" | undefined;
   /** The file ends within this row, so its cells may be incomplete. */
   readonly isCutOff: boolean;
 }
@@ -42,6 +50,8 @@ export class ExportRows {
   readonly isUnsure: boolean;
   readonly #undecided: readonly (readonly [index: number, value: string])[];
   readonly #other: readonly (readonly [index: number, value: string])[];
+  readonly #ignored: readonly (readonly [index: number, value: string])[];
+  readonly #failed: readonly (readonly [index: number, value: string])[];
   readonly #result: number | undefined;
   readonly #meaningOf: (values: readonly string[]) => Meaning;
   /** By a row's meaning: the columns without a condition that could contradict it. */
@@ -60,7 +70,12 @@ export class ExportRows {
     const placed = (pairs: Pairs = []) =>
       pairs.map(([column, value]) => [columnIndex(header, column), foldedValue(value)] as const);
     this.#other = placed(columns.otherWhere);
-    this.#undecided = [...placed(columns.undecidedWhere), ...this.#other];
+    this.#ignored = placed(columns.ignoreWhere);
+    // A value that is in `where` too only says which rows can be failures.
+    this.#failed = named.flatMap(({ column, failed, happened }) =>
+      placed([...failed].filter((value) => !happened.has(value)).map((value) => [column, value])),
+    );
+    this.#undecided = placed(undecidedPairs(columns));
     const roles = header.map(roleOf);
     const selecting = this.namedIndexes.filter((_, at) => named[at]?.happened.size);
     const lacksRole = (index: number, indexes: readonly number[]) =>
@@ -116,7 +131,7 @@ export class ExportRows {
       key: cellAt(keyIndex),
       result: this.#result === undefined ? "" : stripAnsi(cellAt(this.#result)),
       meaning: isUndecided ? "undecided" : this.#meaningOf(values),
-      isOther: isUndecided && this.#other.some(has),
+      kind: isUndecided ? this.#kindOf(has) : undefined,
       isCutOff: !isTerminated && cells.length < header.length,
     };
   }
@@ -154,6 +169,11 @@ export class ExportRows {
   /** True if the row did not happen, and no cell without a condition may contradict that. */
   hasFailed(row: ExportRow): boolean {
     return row.meaning === "failed" && this.unexplainedCells(row).length === 0;
+  }
+
+  #kindOf(has: (value: readonly [number, string]) => boolean): ExportRow["kind"] {
+    if (this.#ignored.some(has)) return "ignored";
+    return this.#other.some(has) && !this.#failed.some(has) ? "other" : undefined;
   }
 
   #cell(cells: readonly string[], index: number): Cell {

@@ -56,7 +56,8 @@ export class HiddenKeys {
     const doubts = this.#doubts[row.hasFailed ? "failed" : "open"];
     for (const subjects of found) {
       for (const subject of this.#visits.of(subjects, doubts, row.owners)) {
-        if (!doubts.has(subject)) doubts.set(subject, { note: `${row.place} may have this key, ${how}` });
+        if (!doubts.has(subject))
+          doubts.set(subject, { note: `${row.place} may have this key, ${how}`, place: row.place });
       }
     }
   }

@@ -33,7 +33,7 @@ export class ShortKeys {
       const text = stripAnsi(cell);
       if (!text.match(/\d+/g)?.some(isNew)) continue;
       const note = `${place} has this key in the column "${this.#header[at]?.trim() ?? ""}". ${NEXT}`;
-      for (const key of wholeNumbers(text)) if (isNew(key)) doubts.set(detached(key), { note });
+      for (const key of wholeNumbers(text)) if (isNew(key)) doubts.set(detached(key), { note, place });
     }
   }
 

@@ -23,6 +23,9 @@ interface Limits {
   readonly signal?: AbortSignal;
 }
 
+/** The most keys of one kind to look up, each with a call of its own. */
+export const LOOKUPS_MAX = 1000;
+
 /** How the CLI or the console calls the sidecar. The role `observer` is enough. */
 export interface ReadCall {
   (rpc: "AdminService/ListOutcomes", request: object, limits: Limits): Promise<OutcomePage>;
@@ -73,9 +76,7 @@ export async function readHistories(
     const id = JSON.stringify([address.stream, address.key]);
     const history = histories.get(id);
     if (history === undefined) histories.set(id, { address, known: [known] });
-    else if (isFinished(known) || !history.known.some((one) => one.createdAt === known.createdAt)) {
-      history.known.push(known);
-    }
+    else if (!history.known.some((one) => isSameRun(one, known))) history.known.push(known);
   };
   let holes: readonly JournalHole[] = [];
   for await (const page of outcomePages(call, { namespace, operation }, period, progress)) {
@@ -119,6 +120,11 @@ export async function lookUp(
   const address = { namespace, operation, stream: "", key };
   const { record } = await call("IdempotencyService/Get", { address }, limitsOf(progress));
   return record && knownOf(record);
+}
+
+/** A record may finish during the listing. And if Redis loses an outcome but not its row, the retry adds another. */
+function isSameRun(listed: Known, next: Known): boolean {
+  return listed.createdAt === next.createdAt && (!isFinished(next) || listed.attempts === next.attempts);
 }
 
 export function isFinished({ finishedAt }: Known): boolean {

@@ -7,16 +7,19 @@ import { cutOff, ExportReader } from "./export-reader.ts";
 import type { Cell, Columns, ExportRow, ExportRows } from "./export-rows.ts";
 import { detached, type ExportFile } from "./files.ts";
 import { FirstVisits } from "./first-visits.ts";
+import type { FileStart } from "./mentions.ts";
 import { append, KeyIndex, type KeyOptions, namesOf, newFormsOf, SHORT_NUMBER } from "./record-keys.ts";
 import { isErrorValue, isScientific, unwrapped } from "./spreadsheet.ts";
 import { roleOf } from "./status-columns.ts";
-import type { History } from "./verify-records.ts";
+import { type History, LOOKUPS_MAX } from "./verify-records.ts";
+import { PossibleReturns } from "./verify-returns.ts";
 import type { RowCounts } from "./verify-verdict.ts";
 
 /** Limits the memory. So many rows without a record are a mistake in the options. */
 const STRAY_ROWS_MAX = 100_000;
 const CELL_SHOWN_MAX = 512;
-const OTHER_KIND = "a row of another kind has this key, so it may be a return";
+const OTHER_KIND =
+  "a row of another kind has this key, so it may be a return. If that kind never is, name it with --ignore-where";
 const ANY_SEPARATOR = new RegExp(`[${Object.values(SEPARATORS).join("")}]`);
 
 export interface Row {
@@ -42,15 +45,19 @@ export class StatementRows {
   readonly subjects: readonly Subject[];
   /** By their key cell: the rows that name no record. */
   readonly strays = new Map<string, Row[]>();
+  /** By their key cell: the rows of other kinds. One may return a payment from before the period. */
+  readonly others = new Map<string, Row[]>();
   /** The rows that have no key, name several records, or were not read as rows. */
   readonly loose: (Row & { readonly key: string })[] = [];
   hasMatch = false;
   /** Another column that names a record. It is only searched until the key column does. */
   otherColumn: string | undefined;
   readonly #index: KeyIndex<Subject>;
-  readonly #options: Columns;
+  readonly #options: Columns & KeyOptions;
   readonly #visits = new FirstVisits<Subject>();
   readonly #started = new Map<Subject, Map<string, { count: number; last: string }>>();
+  /** Built only for a statement that needs it. */
+  #returns: PossibleReturns | undefined;
   #strayRows = 0;
 
   constructor(histories: readonly History[], options: Columns & KeyOptions, hasSeveralFiles: boolean) {
@@ -69,8 +76,8 @@ export class StatementRows {
 
   /** @throws {CsvError} */
   read(file: ExportFile, signal: AbortSignal | undefined): Promise<void> {
-    return this.reader.read(file, (rows, { skipped }) => {
-      for (const [at, line] of skipped.slice(0, -1).entries()) {
+    return this.reader.read(file, (rows, start) => {
+      for (const [at, line] of start.skipped.slice(0, -1).entries()) {
         this.#addHidden(line, this.reader.placeOf(file.name, at + 1), "is above the header");
       }
       return (row, place) => {
@@ -79,13 +86,17 @@ export class StatementRows {
           const lineEnd = cell.indexOf("\n");
           if (lineEnd >= 0) this.#addHidden(cell.slice(lineEnd), place, "has a cell with several lines", row.key);
         }
-        return this.#add(row, rows, place);
+        return this.#add(row, rows, place, start);
       };
     });
   }
 
-  /** After the last file: a try without an outcome may be a second payment. */
-  addOpenTries(): void {
+  /** After the last file: adds the possible returns, and each try without an outcome, which may be a second payment. */
+  end(): void {
+    for (const { number, rows } of this.subjects) {
+      const place = this.#returns?.placeOf(number);
+      if (place !== undefined) rows.push(otherRow(place));
+    }
     for (const [subject, byValue] of this.#started) {
       const tries = [...byValue.values()].reduce((most, one) => (one.count > most.count ? one : most));
       if (tries.count <= Math.max(1, subject.rows.length)) continue;
@@ -101,19 +112,25 @@ export class StatementRows {
     return { place: row.place, meaning: "undecided", note: unexplainedNote(cell, { text: row.place }) };
   }
 
-  #add(row: ExportRow, rows: ExportRows, place: Place): readonly Subject[] {
+  #add(row: ExportRow, rows: ExportRows, place: Place, start: FileStart): readonly Subject[] {
     const { key, items } = this.#index.match(row.key);
     const hasKey = items.length > 0 || (key !== "" && !isErrorValue(key));
     const isFooter = items.length === 0 && row.cells.length === 1 && rows.header.length > 1;
     if (row.isCutOff && !isFooter) throw cutOff(place);
+    if (row.kind === "ignored") return [];
     if (items.length === 0 && isScientific(key)) throw digitsLost(place.row, "key", key);
     this.hasMatch ||= items.length > 0;
     if (!this.hasMatch) this.otherColumn ??= rows.header.find((_, at) => this.#isKey(row.cells[at] ?? ""));
     const isTotal = !hasKey && row.meaning === "undecided" && rows.namedCells(row).every(({ value }) => value === "");
     const cell = () => detached(unwrapped(row.key).slice(0, CELL_SHOWN_MAX));
     if (isFooter || isTotal) this.#addHidden(row.cells.join("\t"), place, "has neither a key nor a status");
-    else if (row.isOther && items.length === 0) return items;
-    else if (row.meaning === "started") this.#addStarted(items, rows.namedCells(row), place);
+    else if (row.kind === "other" && items.length === 0) {
+      this.#returns ??= new PossibleReturns(this.subjects, this.#options.part);
+      this.#returns.add(row.cells, place.text, start);
+      if (hasKey && this.others.size < LOOKUPS_MAX && !this.others.has(cell())) {
+        this.others.set(cell(), [otherRow(place.text)]);
+      }
+    } else if (row.meaning === "started") this.#addStarted(items, rows.namedCells(row), place);
     else if (items.length > 1) {
       for (const subject of this.#visits.of(items, this)) subject.isAmbiguous = true;
       const note = `the key matches ${items.length} records`;
@@ -137,7 +154,7 @@ export class StatementRows {
   }
 
   #rowOf(row: ExportRow, rows: ExportRows, place: Place): Row {
-    if (row.isOther) return { place: place.text, meaning: "undecided", note: OTHER_KIND };
+    if (row.kind === "other") return otherRow(place.text);
     const unexplained = rows.unexplainedCells(row);
     this.reader.addUnexplained(unexplained);
     const mayBeHarmless = rows.isUnsure && row.meaning === "happened";
@@ -157,7 +174,7 @@ export class StatementRows {
       this.reader.named.some((named) => cell !== "" && meaningOfValue(named, foldedValue(cell)) !== "undecided");
     const isKey = (cell: string) => !ownKey?.includes(cell) && !SHORT_NUMBER.test(cell) && this.#index.get(cell).length;
     const isRow = (cells: readonly string[]) =>
-      cells.length > 1 && (cells.some(isKey) || (cells.some(isStatus) && cells.some((cell) => /\d/.test(cell))));
+      cells.some(isKey) || (cells.length > 1 && cells.some(isStatus) && cells.some((cell) => /\d/.test(cell)));
     if (!text.split("\n").some((line) => isRow(line.replaceAll('"', "").split(ANY_SEPARATOR)))) return;
     const note = `${place.text} ${why}, but may be a payment. Check the header row and the quotation marks`;
     this.#addLoose({ key: "", place: place.text, meaning: "undecided", note });
@@ -182,4 +199,8 @@ export class StatementRows {
     if (otherColumn !== undefined && !hasMatch) return `The column "${otherColumn}" has keys: pass it as --key-column`;
     return `Check that "${this.#options.keyColumn}" has your keys, and check --part, --key-in-text and the period`;
   }
+}
+
+function otherRow(place: string): Row {
+  return { place, meaning: "undecided", note: OTHER_KIND };
 }

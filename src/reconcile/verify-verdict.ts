@@ -34,7 +34,7 @@ export const DIFFERENCES = {
     title: "Undecided",
     next:
       "Give each status value a meaning, and check the remaining rows with the provider. " +
-      "To skip fees and incoming payments, name their values with --other-where.",
+      "Name fees with --ignore-where, and incoming payments, which may be returns, with --other-where.",
   },
 } as const;
 

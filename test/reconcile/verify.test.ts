@@ -53,6 +53,7 @@ describe("a key", () => {
     ["succeeded and has no row", [{}], "", "NO_ROW"],
     ["has no record", [], "paid", "NO_RECORD"],
     ["was paid twice", [{}], "paid paid", "REPEATED"],
+    ["has two rows of one run, after a torn log", [{}, { finished: NOON + 9000 }], "paid", undefined],
     ["succeeded twice", [{}, { created: NOON + HOUR }], "paid", "REPEATED"],
     ["succeeded twice and has no row", [{}, { created: NOON + HOUR }], "", "REPEATED"],
     ["succeeded and was declined", [{}], "failed", "ROW_FAILED"],
@@ -104,6 +105,50 @@ describe("a key", () => {
     expect((await single([{}], "paid credit", options)).differences).toMatchObject([
       { kind: "UNDECIDED", key: "k", note: expect.stringContaining("may be a return") },
     ]);
+  });
+
+  describe("in a statement with types", () => {
+    const KEY = "2026-11/seller-7";
+    const reference = downstreamKeyOf(unknown(KEY).address, undefined).slice(0, 35);
+    const options = {
+      where: [
+        ["type", "transfer"],
+        ["status", "paid"],
+      ],
+      failedWhere: [["status", "returned"]],
+      otherWhere: [["type", "credit"]],
+      ignoreWhere: [["type", "fee"]],
+    } as const;
+    const withRows = (rows: string, lives: readonly (string | Life)[] = [KEY, "19"]) =>
+      run(lives, `type,key,status,amount,memo\ntransfer,${reference},paid,5,\ntransfer,19,paid,5,\n${rows}\n`, options);
+
+    it.each([
+      `credit,RETOURE${reference}AC04,paid,5,`,
+      `credit,RTN1,paid,5,Return of ${reference.toUpperCase().slice(0, 16)}`,
+      `credit,RTN1,paid,5,RETURN ${KEY.toUpperCase().replace("/", " ")}`,
+      "credit,RTN1,paid,5,Return of order 19",
+    ])("may be a return in any cell and form of a credit: %s", async (row) => {
+      expect((await withRows(row)).differences).toMatchObject([
+        { kind: "UNDECIDED", rows: [expect.anything(), "row 4"], note: expect.stringContaining("--ignore-where") },
+      ]);
+    });
+
+    it("of an earlier period may be returned by a credit, and so may any key by one that failed", async () => {
+      const earlier = { key: "last-month", created: DAY.from - 30 * 86_400_000 };
+      expect((await withRows("credit,last-month,paid,5,", [KEY, "19", earlier])).kinds).toEqual([
+        "UNDECIDED last-month",
+      ]);
+      expect((await withRows("credit,RTN1,returned,5,")).kinds).toEqual(["UNDECIDED RTN1"]);
+    });
+
+    it("is not returned by its fees, or by a credit with a similar key, date or amount", async () => {
+      const rows = `fee,${reference},paid,1,\nfee,${reference},paid,1,\ncredit,c1,paid,19,2026-11-19 ${KEY}1`;
+      expect(await withRows(rows)).toMatchObject({ passed: true, matched: 2 });
+    });
+
+    it("is undecided if a row has nothing else", async () => {
+      expect((await withRows(reference)).differences).toMatchObject([{ kind: "UNDECIDED", rows: ["row 4"] }]);
+    });
   });
 
   it("that one of two overlapping files has twice is repeated", async () => {

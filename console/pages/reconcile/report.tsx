@@ -136,17 +136,20 @@ function warningsOf(report: Reconciliation): readonly string[] {
   return [...report.warnings, ...ofRetries, ...(noResult === undefined ? [] : [noResult])];
 }
 
+/** Each list of values, with its label and its option in the CLI. */
+const CONDITIONS = [
+  ["where", "Happened", "where"],
+  ["failedWhere", "Did not happen", "failed-where"],
+  ["startedWhere", "Only started", "started-where"],
+  ["undecidedWhere", "Undecided", "undecided-where"],
+  ["otherWhere", "Another kind", "other-where"],
+  ["ignoreWhere", "Never a payment or return", "ignore-where"],
+] as const;
+
 function applyAction(namespace: string, { report, files, options, onApplied }: Omit<ReportProps, "progress">): Action {
   const decisions = decisionsOf(report);
   const names = report.files.map(({ name }) => name);
   const pairs = (all: ReconcileOptions["where"] = []) => all.map((pair) => pair.join("="));
-  const conditions = {
-    Happened: options.where,
-    "Did not happen": options.failedWhere,
-    "Only started": options.startedWhere,
-    Undecided: options.undecidedWhere,
-    "Another kind": options.otherWhere,
-  };
   const isChosen = files.some(({ headerRow, separator }) => headerRow ?? separator);
   const period = options.retryMissing && periodText(options.retryMissing);
   return {
@@ -154,8 +157,8 @@ function applyAction(namespace: string, { report, files, options, onApplied }: O
     subject: [
       ["Operation", <Text of={options.operation} short />],
       ["Evidence", <Text of={names.join(", ")} short />],
-      ...Object.entries(conditions).map(
-        ([name, all]): Fact => !!all?.length && [name, <Text of={pairs(all).join(", ")} />],
+      ...CONDITIONS.map(
+        ([list, label]): Fact => !!options[list]?.length && [label, <Text of={pairs(options[list]).join(", ")} />],
       ),
       period !== undefined && ["Period", period],
     ],
@@ -174,11 +177,7 @@ function applyAction(namespace: string, { report, files, options, onApplied }: O
         "key-column": options.keyColumn,
         "header-row": isChosen && report.files.map(({ headerRow }) => `${headerRow}`),
         separator: isChosen && report.files.map(({ separator }) => separator),
-        where: pairs(options.where),
-        "failed-where": pairs(options.failedWhere),
-        "started-where": pairs(options.startedWhere),
-        "undecided-where": pairs(options.undecidedWhere),
-        "other-where": pairs(options.otherWhere),
+        ...Object.fromEntries(CONDITIONS.map(([list, , option]) => [option, pairs(options[list])])),
         "all-succeeded": options.allSucceeded,
         "retry-missing": period,
         margin: period !== undefined && options.margin !== undefined && `${options.margin / 1000}s`,

@@ -12,7 +12,7 @@ import { Table } from "../../ui/table.tsx";
 import { Text } from "../../ui/text.tsx";
 import { Check } from "./controls.tsx";
 
-type Meaning = RowMeaning | "other";
+type Meaning = RowMeaning | "other" | "ignored";
 
 const MEANINGS: Readonly<Record<Meaning, string>> = {
   undecided: "Undecided",
@@ -20,6 +20,7 @@ const MEANINGS: Readonly<Record<Meaning, string>> = {
   failed: "Did not happen",
   started: "Only started",
   other: "Another kind",
+  ignored: "Never a payment or return",
 };
 
 const ABOUT =
@@ -44,6 +45,7 @@ export function conditionsOf({ values, allSucceeded }: Marks): Conditions {
     startedWhere: pairs("started"),
     undecidedWhere: pairs("undecided"),
     otherWhere: pairs("other"),
+    ignoreWhere: pairs("ignored"),
     allSucceeded,
   };
 }

@@ -5,7 +5,9 @@ export const KEY_IN_TEXT = "The export has keys inside a text";
 
 const CONTROLS: readonly (readonly [option: string, control: string])[] = [
   ["check --part, --key-in-text and", "check More options and"],
-  ["name their values with --other-where", 'mark their values as "Another kind"'],
+  ["Name fees with --ignore-where", 'Mark fees as "Never a payment or return"'],
+  ["returns, with --other-where", 'returns, as "Another kind"'],
+  ["name it with --ignore-where", 'mark it as "Never a payment or return"'],
   ["pass it as --key-column", "choose it as the key column"],
   ["Pass the files of a longer period, or a shorter --margin", "Choose files of a longer period, or a shorter margin"],
   ["--key-in-text --ignore-case", `"${KEY_IN_TEXT}" and "${IGNORE_CASE}" under More options`],
