@@ -1,8 +1,7 @@
 /** The journal never looks complete when it is not. */
-import { afterEach, describe, expect, it, onTestFinished } from "vitest";
-import { releasedClient, releasedPath } from "../contract/tree.ts";
+import { afterEach, describe, expect, it } from "vitest";
 import { acceptLoss, gapsOf, POLL, readySidecar, redis, runEffects, sidecarOn } from "../copy/lab.ts";
-import { killAll, startReadyProcess } from "../support/sidecar.ts";
+import { killAll } from "../support/sidecar.ts";
 import {
   ALL_STORES,
   covers,
@@ -16,27 +15,10 @@ import {
   started,
 } from "./lab.ts";
 import { readJournal } from "./read.ts";
+import { released } from "./released.ts";
 
 afterEach(killAll);
 const SLOW = { timeout: 180_000 };
-
-/** Starts a sidecar of the latest release, which has no journal. */
-async function released(store: string) {
-  const process = await startReadyProcess({ ONCEWARD_STORE: store }, [
-    globalThis.process.execPath,
-    releasedPath("src/main.ts"),
-    "serve",
-  ]);
-  const client = (await releasedClient()).openOnceward({ address: process.ready.listen, timeoutMs: POLL.timeout });
-  onTestFinished(() => client.close());
-  const call: typeof client.call = (...given) => client.call(...given);
-  const stop = async () => {
-    client.close();
-    process.signal("SIGTERM");
-    await process.exited;
-  };
-  return { call, stop };
-}
 
 describe.each(ALL_STORES)("the journal on the store %s", SLOW, (name) => {
   it("follows the store without the setting, stops with off, and still corrects a row then", async () => {

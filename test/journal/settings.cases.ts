@@ -31,5 +31,24 @@ export function settingCases(...names: readonly StoreName[]): void {
       expect(await keysIn(first)).toEqual(["afterwards"]);
       expect(await reasonsIn(first)).toEqual(["NOT_STARTED", "OFF"]);
     });
+
+    it("keep the rows of a running sidecar, if the shorter setting is one for all namespaces", async () => {
+      const store = await STORES[name]();
+      const payouts = { namespace: "payouts" };
+      const owner = await readySidecar(store, {}, { namespaces: { payouts: { journal: "90d" } } });
+      await published(owner, "payouts");
+      await pay(owner, "ours", payouts);
+      await owner.call("AdminService/GetServerInfo", { listSidecars: true });
+      const clock = vi.spyOn(systemClock, "now").mockImplementation(() => epochMs(Date.now() + RENEW_MS));
+      onTestFinished(() => clock.mockRestore());
+      const stray = await readySidecar(store, { ONCEWARD_JOURNAL: "off" });
+      await pay(stray, "theirs", payouts);
+      await expect.poll(Date.now, POLL).toBeGreaterThan(Date.now() + READ_MS);
+      await pay(owner, "later", payouts);
+      expect(await keysIn(owner, payouts)).toEqual(["later", "theirs", "ours"]);
+      // The last old replica of a rollout stops.
+      await owner.stop();
+      await expect.poll(() => reasonsIn(stray, payouts), POLL).toContain("OFF");
+    });
   });
 }

@@ -206,9 +206,9 @@ export class Journal {
     for (const { namespace, keepMs } of lost) await this.#publish(namespace, keepMs);
     for (const [namespace, own] of this.#own) {
       const differs = own.keepMs !== (this.#switches.get(namespace)?.keepMs ?? 0);
-      if (differs && (!own.isPublished || (await this.#isAbandoned(namespace, own.keepMs)))) {
-        await this.#publish(namespace, own.keepMs);
-      }
+      const isDue = async () =>
+        own.isPublished ? this.#isAbandoned(namespace, own.keepMs) : !(await this.#yields(namespace, own.keepMs));
+      if (differs && (await isDue())) await this.#publish(namespace, own.keepMs);
       own.isPublished = true;
     }
     for (const [namespace, from] of this.#skipped) {
@@ -225,11 +225,26 @@ export class Journal {
    * that can be a replica which is about to be replaced.
    */
   async #isAbandoned(namespace: string, ownMs: number): Promise<boolean> {
-    const { store, clock } = this.#deps;
     const { at = 0, keepMs = 0 } = this.#switches.get(namespace) ?? {};
-    if (clock.now() - at < RENEW_MS) return false;
-    const running = (await readNamespaceNotes(store.indexes, clock, namespace)).map(({ values }) => values.journal);
+    if (this.#deps.clock.now() - at < RENEW_MS) return false;
+    const running = await this.#runningSettings(namespace);
     return running.includes(showJournal(ownMs)) && !running.includes(showJournal(keepMs));
+  }
+
+  /**
+   * True while a setting for all namespaces would delete or stop the rows of a sidecar that is still running. One stray
+   * call can apply that setting to another team's namespace.
+   */
+  async #yields(namespace: string, ownMs: number): Promise<boolean> {
+    const keepMs = this.#switches.get(namespace)?.keepMs ?? 0;
+    const isOwnSetting = this.#deps.settings.namespaces.get(namespace)?.journal !== undefined;
+    if (!this.#isShared || isOwnSetting || ownMs > keepMs) return false;
+    return (await this.#runningSettings(namespace)).includes(showJournal(keepMs));
+  }
+
+  async #runningSettings(namespace: string): Promise<(string | undefined)[]> {
+    const { store, clock } = this.#deps;
+    return (await readNamespaceNotes(store.indexes, clock, namespace)).map(({ values }) => values.journal);
   }
 
   async #publish(namespace: string, keepMs: number): Promise<void> {

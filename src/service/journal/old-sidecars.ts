@@ -16,6 +16,11 @@ import { isFromLastRelease } from "../deployment/claims.ts";
 import { readNamespaceNotes } from "../deployment/peers.ts";
 import { type JournalDeps, readMarks, writeMark } from "./marks.ts";
 
+const WATCH_RENEW_MS = 5000;
+/** A rollback that ends within this time of a crash is not seen, ms. */
+export const WATCH_LIFE_MS = 15_000;
+/** A watch that was not ended may belong to a sidecar that is late, as after an outage. It gets this long, ms. */
+export const RENEWAL_WAIT_MS = 10_000;
 const WATCHES_MAX = 20_000;
 /** Each namespace costs one read, so a store with more of them is checked in several rounds. */
 const NAMESPACES_PER_ROUND = 20;
@@ -27,6 +32,20 @@ interface Watch {
   /** When it was last renewed. */
   readonly at: number;
   readonly until: number;
+  /** Its sidecar has not shut down. */
+  readonly isOpen?: boolean;
+}
+
+/** The times of the last token, and of each journaled namespace's last audit entry: Resolve issues no token. */
+interface LastTimes {
+  readonly tokenAt: number;
+  readonly auditedAt: ReadonlyMap<string, number>;
+}
+
+/** Read before this sidecar's first call. A sidecar that starts a moment later may remove these watches. */
+interface Start extends LastTimes {
+  readonly watches: readonly Watch[];
+  readonly readAt: number;
 }
 
 export class OldSidecars {
@@ -35,6 +54,7 @@ export class OldSidecars {
   readonly #startedAt: number;
   /** When a sidecar last looked before this one started; undefined until that is known. */
   #lookedAt: number | undefined;
+  #start: Start | undefined;
   #renewedAt = -Infinity;
   #hasTidied = false;
   #unchecked: string[] = [];
@@ -44,22 +64,24 @@ export class OldSidecars {
     this.#startedAt = deps.clock.now();
   }
 
-  /** Renews this sidecar's watch if that is due. The first call also checks the time before it. */
+  /** Renews this sidecar's watch if that is due. The first calls also check the time before it. */
   async watch(): Promise<void> {
     const now = this.#deps.clock.now();
-    if (Math.abs(now - this.#renewedAt) >= RENEW_MS) {
-      await this.#writeWatch(now + NOTE_LIFE_MS);
+    if (Math.abs(now - this.#renewedAt) >= WATCH_RENEW_MS) {
+      await this.#writeWatch(now + WATCH_LIFE_MS, true);
       this.#renewedAt = now;
     }
-    this.#lookedAt ??= await this.#findRollback();
+    this.#start ??= { ...(await this.#lastTimes()), watches: await this.#readWatches(), readAt: now };
+    const mayWait = now - this.#start.readAt < RENEWAL_WAIT_MS;
+    this.#lookedAt ??= await this.#findRollback(this.#start, mayWait);
   }
 
   async endWatch(): Promise<void> {
-    const { store } = this.#deps;
-    if (this.#lookedAt === undefined) return;
+    if (this.#start === undefined) return;
+    this.#lookedAt ??= await this.#findRollback(this.#start, false);
     // The store's clock may be ahead of this one.
-    const { tokenAt, auditedAt } = await this.#lastTimes(await readMarks(store.indexes));
-    await this.#writeWatch(Math.max(tokenAt, ...auditedAt.values()));
+    const { tokenAt, auditedAt } = await this.#lastTimes();
+    await this.#writeWatch(Math.max(tokenAt, ...auditedAt.values()), false);
   }
 
   async findRunning(marks: Marks): Promise<void> {
@@ -80,11 +102,10 @@ export class OldSidecars {
     }
   }
 
-  /** Returns when an earlier sidecar last looked; 0 if none has. */
-  async #findRollback(): Promise<number> {
+  /** Returns when an earlier sidecar last looked; 0 if none has, and undefined while it waits for one. */
+  async #findRollback(start: Start, mayWait: boolean): Promise<number | undefined> {
     const { store } = this.#deps;
-    const { tokenAt, auditedAt } = await this.#lastTimes(await readMarks(store.indexes));
-    const watches = await this.#readWatches();
+    const watches = [...start.watches, ...(await this.#readWatches())];
     /** The last renewal before an unwatched time; 0 if the time was watched. */
     const unwatchedSince = (time: number) => {
       const before = watches.filter(({ since }) => since <= time);
@@ -92,17 +113,19 @@ export class OldSidecars {
       const isLost = store.status().gaps.some(({ to }) => to >= time);
       return isLost || before.some(({ until }) => time <= until) ? 0 : lastRenewal(before);
     };
-    for (const [namespace, at] of auditedAt) {
-      const from = unwatchedSince(tokenAt) || unwatchedSince(at);
+    for (const [namespace, at] of start.auditedAt) {
+      const from = unwatchedSince(start.tokenAt) || unwatchedSince(at);
       const hole = { kind: "hole", namespace, reason: "NOT_WRITTEN", from, to: this.#startedAt } as const;
-      if (from > 0) await writeMark(store.indexes, hole);
+      if (from === 0) continue;
+      if (mayWait && watches.some(({ id, isOpen }) => isOpen && id !== this.#id)) return undefined;
+      await writeMark(store.indexes, hole);
     }
     return lastRenewal(watches.filter(({ since }) => since < this.#startedAt));
   }
 
-  /** The times of the last token, and of each journaled namespace's last audit entry: Resolve issues no token. */
-  async #lastTimes(marks: Marks): Promise<{ tokenAt: number; auditedAt: Map<string, number> }> {
+  async #lastTimes(): Promise<LastTimes> {
     const { store } = this.#deps;
+    const marks = await readMarks(store.indexes);
     const tokenAt = await store.lastTokenAt();
     const auditedAt = new Map<string, number>();
     for (const namespace of namespacesOn(marks)) {
@@ -119,7 +142,7 @@ export class OldSidecars {
   }
 
   /** Earlier watches stay until the second write, because a sidecar that starts at the same time needs them too. */
-  async #writeWatch(until: number): Promise<void> {
+  async #writeWatch(until: number, isOpen: boolean): Promise<void> {
     const { store, clock } = this.#deps;
     const part = store.indexes.partOf(FIRST_SLOT);
     const at = clock.now();
@@ -128,6 +151,7 @@ export class OldSidecars {
       since: this.#startedAt,
       at,
       until: Math.max(at, until),
+      isOpen,
     } satisfies Watch);
     const added = { row, replaces: `{"id":"${this.#id}",`, same: row, rowsMax: WATCHES_MAX, evenIfFull: true };
     await store.indexes.add(JOURNAL_WATCHES, part, added);
