@@ -30,7 +30,7 @@ interface ForgetOptions extends ConnectionOptions, Pick<BulkOptions, "all">, Add
 
 const TEXTS = {
   FORGOTTEN: success("the next begin starts a new record"),
-  FENCED: failure("the record changed since list showed it: nothing was deleted", "doubtful"),
+  FENCED: failure("the record is finished, or changed since list showed it: nothing was deleted", "doubtful"),
   NOT_FOUND: failure("there was no record"),
 } satisfies OutcomeTexts<Messages["ForgetResponse"]["outcome"]>;
 
