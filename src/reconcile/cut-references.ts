@@ -21,11 +21,12 @@ export class CutReferences {
   /** By the text that was found, and by whether its row failed. */
   readonly #doubts = { open: new Map<string, Doubt>(), failed: new Map<string, Doubt>() };
 
-  constructor(subjects: readonly Subject[]) {
+  /** @param areMany the subjects are a whole period's, so a short start would match some number by chance */
+  constructor(subjects: readonly Subject[], areMany: boolean) {
     for (const subject of subjects) {
-      for (const start of referenceStarts(subject)) this.#references.add(start);
+      for (const start of referenceStarts(subject).slice(Number(areMany))) this.#references.add(start);
       const uuid = uuidOf(subject);
-      if (uuid !== undefined) this.#uuids.add(uuid.slice(0, START_LENGTH));
+      if (uuid !== undefined && !areMany) this.#uuids.add(uuid.slice(0, START_LENGTH));
     }
   }
 
@@ -44,7 +45,11 @@ export class CutReferences {
   addSplit(left: string, right: string, row: SearchedRow): void {
     const head = /^[\da-f]{1,11}/i.exec(right)?.[0];
     const tail = head && /[\da-f]+$/i.exec(left.slice(1 - JOINED_LENGTH))?.[0];
-    if (tail) this.#search(`${tail}${head}`.toLowerCase(), row);
+    const run = tail ? `${tail}${head}`.toLowerCase() : "";
+    for (let from = 0; from + JOINED_LENGTH <= run.length; from++) {
+      const start = run.slice(from, from + JOINED_LENGTH);
+      if (this.#references.has(start)) this.#keep(start, row);
+    }
   }
 
   /** After the last file: why the record must not be released, if so. */
@@ -58,10 +63,12 @@ export class CutReferences {
 
   #search(run: string, row: SearchedRow): void {
     for (let from = 0; from <= JOINED_AFTER_MAX && from + START_LENGTH <= run.length; from++) {
-      const isAlone = from === 0 || run[from - 1] === "-";
-      const start = run.slice(from, from + (isAlone ? START_LENGTH : JOINED_LENGTH));
-      if ((isAlone || start.length === JOINED_LENGTH) && this.#references.has(start)) this.#keep(start, row);
-      if (isAlone && this.#uuids.has(start) && !UUID.test(run)) this.#keep(run.slice(from), row);
+      const start = run.slice(from, from + JOINED_LENGTH);
+      if (start.length === JOINED_LENGTH && this.#references.has(start)) this.#keep(start, row);
+      if (from > 0 && run[from - 1] !== "-") continue;
+      const short = start.slice(0, START_LENGTH);
+      if (this.#references.has(short)) this.#keep(short, row);
+      if (this.#uuids.has(short) && !UUID.test(run)) this.#keep(run.slice(from), row);
     }
   }
 

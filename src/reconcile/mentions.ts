@@ -48,11 +48,12 @@ export class Mentions {
   #joiner: string | undefined;
   #above: readonly string[] = [];
 
-  constructor(subjects: readonly Subject[], similar: SimilarKeys<Subject>) {
+  /** @param areMany see {@link CutReferences} */
+  constructor(subjects: readonly Subject[], similar: SimilarKeys<Subject>, areMany = false) {
     this.#similar = similar;
     this.#keys = new Set(subjects.flatMap(({ forms }) => keysOf(forms)));
     this.#shortKeys = new ShortKeys(this.#keys);
-    this.#references = new CutReferences(subjects);
+    this.#references = new CutReferences(subjects, areMany);
     this.#hidden = new HiddenKeys(similar, this.#references);
     this.#inSkippedNumbers = new SpreadsheetKeys(this.#keys);
     this.#search = new KeySearch(this.#keys);

@@ -18,13 +18,14 @@ export class PossibleReturns {
   #isAmount: readonly boolean[] = [];
 
   constructor(histories: readonly History[], part: string | undefined) {
-    this.#subjects = histories.map(({ address }) => ({
-      record: { address },
-      forms: newFormsOf(address, part),
-      hasRow: false,
-    }));
+    this.#subjects = histories.map(({ address }) => {
+      const { exact, references, bare } = newFormsOf(address, part);
+      // The downstream key is found by its start, which needs far less memory.
+      const own = exact.filter((key) => !key.startsWith(references[0] ?? ""));
+      return { record: { address }, forms: { exact: own, references, bare }, hasRow: false };
+    });
     this.#similar = similarKeysOf(this.#subjects);
-    this.#mentions = new Mentions(this.#subjects, this.#similar);
+    this.#mentions = new Mentions(this.#subjects, this.#similar, true);
   }
 
   add(all: readonly string[], place: string, start: FileStart): void {
