@@ -145,7 +145,7 @@ class Expansion {
 
   #resolve(alias: Node, name: string, depth: number): { readonly node: Node; readonly levels: number } {
     const { node, size } = this.#anchors.get(name) ?? {};
-    if (node === undefined) throw this.#mistake(alias, BAD_ALIAS);
+    if (node === undefined) throw this.#mistake(alias, `${BAD_ALIAS}, or define its anchor`);
     if (size === undefined) throw this.#mistake(alias, "has an alias inside the value that it refers to: remove it");
     if (depth + size.levels > YAML_DEPTH_MAX) throw this.#mistake(alias, TOO_DEEP);
     this.#aliased += size.length;

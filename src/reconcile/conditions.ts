@@ -37,8 +37,17 @@ export function foldedValue(value: string): string {
   return value.trim().normalize("NFKC").toLowerCase();
 }
 
+export function hasPair(pairs: Pairs, [column, value]: Pairs[number]): boolean {
+  return pairs.some((one) => foldedName(one[0]) === foldedName(column) && foldedValue(one[1]) === foldedValue(value));
+}
+
 /** @throws {CsvError} if a value has two meanings. */
-export function namedValues({ where = [], failedWhere = [], startedWhere = [] }: Conditions): NamedValues[] {
+export function namedValues(conditions: Conditions): NamedValues[] {
+  const { where = [], failedWhere = [], startedWhere = [], otherWhere = [], ignoreWhere = [] } = conditions;
+  const ignored = ignoreWhere.find((pair) =>
+    [where, failedWhere, startedWhere, otherWhere].some((all) => hasPair(all, pair)),
+  );
+  if (ignored !== undefined) throw new CsvError(`${ignored.join("=")} has two meanings: give it only one`);
   const names = new Map([...startedWhere, ...failedWhere, ...where].map(([column]) => [foldedName(column), column]));
   const columns = [...names].map(([name, column]) => {
     const of = (pairs: Pairs) =>

@@ -11,7 +11,7 @@ const START_LENGTH = 8;
 const JOINED_LENGTH = 12;
 const JOINED_AFTER_MAX = 14;
 const RUN = /[\da-f][\da-f-]{7,}/gi;
-const WRAP = /(?<=[\da-f])\s\s?(?=[\da-f])/gi;
+const WRAP = /(?<=[\da-f])[\s"',;|]{1,4}(?=[\da-f])/gi;
 
 export class CutReferences {
   /** The starts of downstream keys, at both lengths. */

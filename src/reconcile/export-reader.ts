@@ -1,7 +1,7 @@
 /** Reads the rows of an export's files, and finds its status columns. `reconcile` and `verify` both read through it. */
 import { CsvError, foldedName } from "../csv/read.ts";
 import { SEPARATORS } from "../csv/separators.ts";
-import { foldedValue, type NamedValues, namedValues, undecidedPairs } from "./conditions.ts";
+import { foldedValue, hasPair, type NamedValues, namedValues, undecidedPairs } from "./conditions.ts";
 import type { Place } from "./evidence.ts";
 import { type Cell, type Columns, type ExportRow, ExportRows } from "./export-rows.ts";
 import { type ExportFile, type ReadFile, readFile } from "./files.ts";
@@ -130,10 +130,7 @@ export class ExportReader {
   /** True if a row can count as happened with this folded value, although `where` does not name its column. */
   #passes(column: string, value: string): boolean {
     const { where = [], allSucceeded } = this.#options;
-    const isUndecided = undecidedPairs(this.#options).some(
-      (pair) => foldedName(pair[0]) === foldedName(column) && foldedValue(pair[1]) === value,
-    );
-    if (isUndecided || this.#isSelecting(column)) return false;
+    if (hasPair(undecidedPairs(this.#options), [column, value]) || this.#isSelecting(column)) return false;
     return (allSucceeded && where.length === 0) || isPlainSuccess(column, value);
   }
 

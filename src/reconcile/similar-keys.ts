@@ -172,11 +172,33 @@ export class SimilarKeys<Item> {
     if (this.#mayContainKey(cell)) this.#findInside(shapeOf(cell), found);
   }
 
-  /** For each whole key that the cell contains, the stored list of its items. */
-  inside(cell: string): Set<readonly Item[]> {
+  /**
+   * For each whole key that the cell contains, the stored list of its items.
+   * @param afterLabel a short key with a digit may also start within a word of letters, as `A17` does in `REFA1 7`
+   */
+  inside(cell: string, afterLabel = false): Set<readonly Item[]> {
     const lists = new Set<readonly Item[]>();
-    this.findInside(cell, (items, how) => (how === "same" || how === "longer") && lists.add(items));
+    if (!this.#mayContainKey(cell)) return lists;
+    const shape = shapeOf(cell);
+    this.#findInside(shape, (items, how) => (how === "same" || how === "longer") && lists.add(items));
+    const { text, bounds } = shape;
+    for (let at = 1; afterLabel && at + 1 < bounds.length; at++) {
+      const wordEnd = bounds[at] ?? 0;
+      const wordStart = Math.max(bounds[at - 1] ?? 0, wordEnd - DISTINCT_LENGTH);
+      if (/\d/.test(text.slice(wordStart, wordEnd))) continue;
+      for (let from = wordStart + 1; from < wordEnd; from++) this.#addShort(shape, from, at + 1, lists);
+    }
     return lists;
+  }
+
+  /** Adds the short keys with a digit that start at the offset, and end at one of the bounds from `first` on. */
+  #addShort({ text, bounds }: Shape, from: number, first: number, lists: Set<readonly Item[]>): void {
+    for (let at = first; (bounds[at] ?? Infinity) - from < DISTINCT_LENGTH; at++) {
+      const length = (bounds[at] ?? 0) - from;
+      const key = this.#shortLengths.has(length) ? text.slice(from, from + length) : "";
+      const items = this.#byText.get(key);
+      if (items !== undefined && /\d/.test(key)) lists.add(items);
+    }
   }
 
   #mayContainKey(cell: string): boolean {

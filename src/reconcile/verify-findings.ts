@@ -48,7 +48,10 @@ export class Findings {
   }
 
   addRecord({ key, stream }: Pick<Difference, "key" | "stream">, known: readonly Known[], read: readonly Row[]): void {
-    const { counts, ...found } = this.#summaryOf(read);
+    // The amendment confirms that a row of another kind is the return.
+    const isReturned = known.every(({ state, isAmended }) => state === "FAILED" && isAmended);
+    const rows = read.map((row): Row => (isReturned && row.isOther ? { place: row.place, meaning: "failed" } : row));
+    const { counts, ...found } = this.#summaryOf(rows);
     this.hasSuccess ||= counts.happened > 0;
     const verdict = verdictOf(known, counts, this.#period, this.#margin);
     if (verdict.kind === "matched") this.matched++;

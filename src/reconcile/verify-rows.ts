@@ -19,7 +19,11 @@ import type { RowCounts } from "./verify-verdict.ts";
 const STRAY_ROWS_MAX = 100_000;
 const CELL_SHOWN_MAX = 512;
 const OTHER_KIND =
-  "a row of another kind has this key, so it may be a return. If that kind never is, name it with --ignore-where";
+  "a row of another kind has this key, so it may be a return. If so, amend the record as failed. " +
+  "If it is a fee, name its kind with --ignore-where instead";
+const EARLIER_REFERENCE = "this looks like a reference of ours, so it may return an earlier payment. Raise the margin";
+/** A downstream key, whole or at the length of a reference. */
+const REFERENCE = /(?<![a-z\d])(?=\d*[a-f])(?:[\da-f]{64}|[\da-f]{35}|[\da-f]{18})(?![a-z\d])/gi;
 const ANY_SEPARATOR = new RegExp(`[${Object.values(SEPARATORS).join("")}]`);
 
 export interface Row {
@@ -28,6 +32,8 @@ export interface Row {
   readonly meaning: keyof RowCounts;
   /** Why it is undecided. */
   readonly note?: string;
+  /** It is of another kind, and may be a return. */
+  readonly isOther?: true;
   /** Empty cells, which make it undecided if their columns turn out to be statuses. */
   readonly empty?: readonly Cell[];
 }
@@ -50,6 +56,8 @@ export class StatementRows {
   /** The rows that have no key, name several records, or were not read as rows. */
   readonly loose: (Row & { readonly key: string })[] = [];
   hasMatch = false;
+  /** The number of rows of other kinds whose key cell names no record. */
+  otherRows = 0;
   /** Another column that names a record. It is only searched until the key column does. */
   otherColumn: string | undefined;
   readonly #index: KeyIndex<Subject>;
@@ -58,6 +66,10 @@ export class StatementRows {
   readonly #started = new Map<Subject, Map<string, { count: number; last: string }>>();
   /** Built only for a statement that needs it. */
   #returns: PossibleReturns | undefined;
+  /** The first row of another kind with each text that looks like a reference, but names no record of the period. */
+  readonly #references = new Map<string, string>();
+  /** Those of the key cells that name a record by its downstream key. */
+  readonly #referenceLengths = new Set<number>();
   #strayRows = 0;
 
   constructor(histories: readonly History[], options: Columns & KeyOptions, hasSeveralFiles: boolean) {
@@ -97,6 +109,10 @@ export class StatementRows {
       const place = this.#returns?.placeOf(number);
       if (place !== undefined) rows.push(otherRow(place));
     }
+    for (const [key, place] of this.#references) {
+      const isOurs = this.#referenceLengths.has(key.length);
+      if (isOurs) this.#addLoose({ key, place, meaning: "undecided", note: EARLIER_REFERENCE });
+    }
     for (const [subject, byValue] of this.#started) {
       const tries = [...byValue.values()].reduce((most, one) => (one.count > most.count ? one : most));
       if (tries.count <= Math.max(1, subject.rows.length)) continue;
@@ -120,17 +136,13 @@ export class StatementRows {
     if (row.kind === "ignored") return [];
     if (items.length === 0 && isScientific(key)) throw digitsLost(place.row, "key", key);
     this.hasMatch ||= items.length > 0;
+    if (items[0] !== undefined && key !== items[0].address.key) this.#referenceLengths.add(key.length);
     if (!this.hasMatch) this.otherColumn ??= rows.header.find((_, at) => this.#isKey(row.cells[at] ?? ""));
     const isTotal = !hasKey && row.meaning === "undecided" && rows.namedCells(row).every(({ value }) => value === "");
     const cell = () => detached(unwrapped(row.key).slice(0, CELL_SHOWN_MAX));
     if (isFooter || isTotal) this.#addHidden(row.cells.join("\t"), place, "has neither a key nor a status");
-    else if (row.kind === "other" && items.length === 0) {
-      this.#returns ??= new PossibleReturns(this.subjects, this.#options.part);
-      this.#returns.add(row.cells, place.text, start);
-      if (hasKey && this.others.size < LOOKUPS_MAX && !this.others.has(cell())) {
-        this.others.set(cell(), [otherRow(place.text)]);
-      }
-    } else if (row.meaning === "started") this.#addStarted(items, rows.namedCells(row), place);
+    else if (row.kind === "other" && items.length === 0) this.#addOther(row, hasKey ? cell() : "", place.text, start);
+    else if (row.meaning === "started") this.#addStarted(items, rows.namedCells(row), place);
     else if (items.length > 1) {
       for (const subject of this.#visits.of(items, this)) subject.isAmbiguous = true;
       const note = `the key matches ${items.length} records`;
@@ -141,6 +153,17 @@ export class StatementRows {
       append(this.strays, cell(), this.#rowOf(row, rows, place));
     } else this.#addLoose({ ...this.#rowOf(row, rows, place), key: "" });
     return items;
+  }
+
+  #addOther({ cells }: ExportRow, key: string, place: string, start: FileStart): void {
+    this.otherRows++;
+    this.#returns ??= new PossibleReturns(this.subjects, this.#options.part);
+    this.#returns.add(cells, place, start);
+    if (key !== "" && this.others.size < LOOKUPS_MAX && !this.others.has(key)) this.others.set(key, [otherRow(place)]);
+    for (const text of cells.flatMap((cell) => cell.match(REFERENCE) ?? [])) {
+      const isNew = !this.#references.has(text) && this.#index.get(text.toLowerCase()).length === 0;
+      if (isNew && this.#references.size < STRAY_ROWS_MAX) this.#references.set(detached(text), place);
+    }
   }
 
   /** One try may have several rows, such as `received` and `sent`, so each value is counted by itself. */
@@ -202,5 +225,5 @@ export class StatementRows {
 }
 
 function otherRow(place: string): Row {
-  return { place, meaning: "undecided", note: OTHER_KIND };
+  return { place, meaning: "undecided", note: OTHER_KIND, isOther: true };
 }

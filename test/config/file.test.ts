@@ -150,7 +150,10 @@ describe("a file that cannot be taken", () => {
     ["drain: 1s\nlease\u00a0: 1m", ODD_SPACE],
     ["namespaces:\n\u00a0\u00a0payments: {}", ODD_SPACE],
     ["drain: 1s\n\ufefflease: 1m", ODD_SPACE],
-    ["listen: *:7600", "ONCEWARD_CONFIG: FILE: line 1 has a value that begins with *: put it in quotes"],
+    [
+      "listen: *:7600",
+      "ONCEWARD_CONFIG: FILE: line 1 has a value that begins with *: put it in quotes, or define its anchor",
+    ],
     [
       "log: info\nlease: &a [*a]",
       "ONCEWARD_CONFIG: FILE: line 2 has an alias inside the value that it refers to: remove it",

@@ -2,15 +2,13 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterEach, describe, expect, it, onTestFinished } from "vitest";
 import { openOnceward } from "../../clients/typescript/src/index.ts";
-import { RENEWAL_WAIT_MS, WATCH_LIFE_MS } from "../../src/service/journal/old-sidecars.ts";
+import { WATCH_LIFE_MS } from "../../src/service/journal/old-sidecars.ts";
 import { POLL, readySidecar } from "../copy/lab.ts";
 import { killAll, startReadyProcess } from "../support/sidecar.ts";
 import { ALL_STORES, covers, JOURNAL, pay, reasonsIn, SHARED_STORES, STORES, started } from "./lab.ts";
 import { readJournal } from "./read.ts";
 import { released } from "./released.ts";
 
-/** A new sidecar has decided about a rollback after this time, ms. */
-const DECIDED_MS = RENEWAL_WAIT_MS + 5000;
 const SLOW = { timeout: 240_000 };
 
 afterEach(killAll);
@@ -32,7 +30,6 @@ describe.each(ALL_STORES)("after a crash on the store %s", SLOW, (name) => {
     process.signal("SIGKILL");
     await process.exited;
     const restarted = await paying(store);
-    await sleep(DECIDED_MS);
     expect(await reasonsIn(restarted.caller, { finishedAfterMs })).toEqual([]);
     restarted.process.signal("SIGKILL");
     await restarted.process.exited;
@@ -45,23 +42,27 @@ describe.each(ALL_STORES)("after a crash on the store %s", SLOW, (name) => {
     const sidecar = await readySidecar(store, JOURNAL);
     await pay(sidecar, "retried at once");
     if (name !== "embedded") await readySidecar(store, JOURNAL);
-    await expect.poll(() => reasonsIn(sidecar, { finishedAfterMs }), POLL).toEqual(["NOT_WRITTEN"]);
+    expect(await reasonsIn(sidecar, { finishedAfterMs })).toEqual(["NOT_WRITTEN"]);
     expect(covers((await readJournal(sidecar)).holes, "NOT_WRITTEN", paidAt)).toBe(true);
   });
 });
 
-it.each(SHARED_STORES)("a sidecar that was only stalled leaves no hole on the store %s", SLOW, async (name) => {
-  const store = await STORES[name]();
-  const { process, finishedAfterMs } = await paying(store);
-  process.signal("SIGSTOP");
-  await sleep(WATCH_LIFE_MS);
-  // It stands for a call that the stalled sidecar serves before it renews its watch.
-  const old = await released(store);
-  await pay(old, "after the stall", { namespace: "other" });
-  await old.stop();
-  const sidecar = await readySidecar(store, JOURNAL);
-  await pay(sidecar, "second");
-  process.signal("SIGCONT");
-  await sleep(DECIDED_MS);
-  expect(await reasonsIn(sidecar, { finishedAfterMs })).toEqual([]);
-});
+it.each(SHARED_STORES)(
+  "the hole of a sidecar that was only stalled is withdrawn on the store %s",
+  SLOW,
+  async (name) => {
+    const store = await STORES[name]();
+    const { process, finishedAfterMs } = await paying(store);
+    process.signal("SIGSTOP");
+    await sleep(WATCH_LIFE_MS);
+    // It stands for a call that the stalled sidecar serves before it renews its watch.
+    const old = await released(store);
+    await pay(old, "after the stall", { namespace: "other" });
+    await old.stop();
+    const sidecar = await readySidecar(store, JOURNAL);
+    await pay(sidecar, "second");
+    expect(await reasonsIn(sidecar, { finishedAfterMs })).toEqual(["NOT_WRITTEN"]);
+    process.signal("SIGCONT");
+    await expect.poll(() => reasonsIn(sidecar, { finishedAfterMs }), POLL).toEqual([]);
+  },
+);

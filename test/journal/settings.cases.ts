@@ -4,7 +4,7 @@ import { systemClock } from "../../src/base/clock.ts";
 import { epochMs } from "../../src/base/units.ts";
 import { RENEW_MS } from "../../src/service/deployment/board.ts";
 import { POLL, readySidecar } from "../copy/lab.ts";
-import { keysIn, pay, published, reasonsIn, STORES, type StoreName } from "./lab.ts";
+import { JOURNAL, keysIn, pay, published, reasonsIn, STORES, type StoreName } from "./lab.ts";
 
 /** Every sidecar has read the store's setting after this time, ms. */
 const READ_MS = 3500;
@@ -32,23 +32,31 @@ export function settingCases(...names: readonly StoreName[]): void {
       expect(await reasonsIn(first)).toEqual(["NOT_STARTED", "OFF"]);
     });
 
-    it("keep the rows of a running sidecar, if the shorter setting is one for all namespaces", async () => {
-      const store = await STORES[name]();
-      const payouts = { namespace: "payouts" };
-      const owner = await readySidecar(store, {}, { namespaces: { payouts: { journal: "90d" } } });
-      await published(owner, "payouts");
-      await pay(owner, "ours", payouts);
-      await owner.call("AdminService/GetServerInfo", { listSidecars: true });
-      const clock = vi.spyOn(systemClock, "now").mockImplementation(() => epochMs(Date.now() + RENEW_MS));
-      onTestFinished(() => clock.mockRestore());
-      const stray = await readySidecar(store, { ONCEWARD_JOURNAL: "off" });
-      await pay(stray, "theirs", payouts);
-      await expect.poll(Date.now, POLL).toBeGreaterThan(Date.now() + READ_MS);
-      await pay(owner, "later", payouts);
-      expect(await keysIn(owner, payouts)).toEqual(["later", "theirs", "ours"]);
-      // The last old replica of a rollout stops.
-      await owner.stop();
-      await expect.poll(() => reasonsIn(stray, payouts), POLL).toContain("OFF");
-    });
+    it.each([
+      ["its namespace", {}, { namespaces: { payouts: { journal: "90d" } } }],
+      ["all namespaces", JOURNAL, {}],
+    ])(
+      "keep the rows of an idle sidecar with a setting for %s, against a shorter one for all",
+      async (_, env, file) => {
+        const store = await STORES[name]();
+        const payouts = { namespace: "payouts" };
+        const before = await readySidecar(store, env, file);
+        await pay(before, "ours", payouts);
+        await published(before, "payouts");
+        await before.stop();
+        const owner = await readySidecar(store, env, file);
+        await owner.call("AdminService/GetServerInfo", { listSidecars: true });
+        const clock = vi.spyOn(systemClock, "now").mockImplementation(() => epochMs(Date.now() + RENEW_MS));
+        onTestFinished(() => clock.mockRestore());
+        const stray = await readySidecar(store, { ONCEWARD_JOURNAL: "off" });
+        await pay(stray, "theirs", payouts);
+        await expect.poll(Date.now, POLL).toBeGreaterThan(Date.now() + READ_MS);
+        await pay(stray, "later", payouts);
+        expect(await keysIn(owner, payouts)).toEqual(["later", "theirs", "ours"]);
+        // The last old replica of a rollout stops.
+        await owner.stop();
+        await expect.poll(() => reasonsIn(stray, payouts), POLL).toContain("OFF");
+      },
+    );
   });
 }

@@ -125,6 +125,28 @@ describe("a key that a bank wraps or encodes", () => {
     }
   });
 
+  it("is never missing if a label, an encoding and a break at any offset are combined", async () => {
+    const cases = fc.record({
+      key: fc.constantFrom("A107", "Müller & Co/128", "2026-11/seller-150"),
+      isReference: fc.boolean(),
+      label: fc.constantFrom("", "REF", "EREF+"),
+      encodings: fc.nat(2),
+      lineEnd: fc.constantFrom(" ", "\r\n", "?21", "</Ustrd><Ustrd>", "\\n", undefined),
+      at: fc.nat(),
+    });
+    const property = fc.property(cases, async ({ key, isReference, label, encodings, lineEnd, at }) => {
+      const name = listOf(encodings, String).reduce(encodeURIComponent, isReference ? sent(key).slice(0, 35) : key);
+      const [left, right] = [
+        `Auszahlung Marktplatz ${label}${name.slice(0, at % name.length)}`,
+        name.slice(at % name.length),
+      ];
+      const file =
+        lineEnd === undefined ? withNotes(left, `${right} 30.11.`) : withNotes(`${left}${lineEnd}${right} 30.11.`);
+      expect(await missingIn(key, file), file).toEqual(["unpaid-5"]);
+    });
+    await fc.assert(property, { numRuns: 150 });
+  });
+
   it("prevents the retry that another, failed row would allow", async () => {
     const file = "key,status,note\na/1001,failed,ref=a%2F1001\n";
     const options = { ...TRUSTING, failedWhere: [["status", "failed"]] } as const;

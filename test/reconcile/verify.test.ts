@@ -127,10 +127,14 @@ describe("a key", () => {
       `credit,RTN1,paid,5,Return of ${reference.toUpperCase().slice(0, 16)}`,
       `credit,RTN1,paid,5,RETURN ${KEY.toUpperCase().replace("/", " ")}`,
       "credit,RTN1,paid,5,Return of order 19",
-    ])("may be a return in any cell and form of a credit: %s", async (row) => {
+    ])("may be a return in any cell and form of a credit, until it is amended: %s", async (row) => {
       expect((await withRows(row)).differences).toMatchObject([
         { kind: "UNDECIDED", rows: [expect.anything(), "row 4"], note: expect.stringContaining("--ignore-where") },
       ]);
+      const amended = [KEY, "19"].map((key) =>
+        row.includes("order") === (key === "19") ? { key, ...FAILED, ...AMENDED } : key,
+      );
+      expect(await withRows(row, amended)).toMatchObject({ passed: true, matched: 2 });
     });
 
     it("of an earlier period may be returned by a credit, and so may any key by one that failed", async () => {
@@ -139,6 +143,21 @@ describe("a key", () => {
         "UNDECIDED last-month",
       ]);
       expect((await withRows("credit,RTN1,returned,5,")).kinds).toEqual(["UNDECIDED RTN1"]);
+    });
+
+    it("of an earlier period may be returned by a credit with a reference like the statement's", async () => {
+      const earlier = downstreamKeyOf(unknown("last-month").address, undefined);
+      const { kinds } = await withRows(`credit,RTN1,paid,5,RETURN ${earlier.slice(0, 35)} AC04`);
+      expect(kinds).toEqual([`UNDECIDED ${earlier.slice(0, 35)}`]);
+      expect(await withRows(`credit,${earlier},paid,5,`)).toMatchObject({
+        passed: true,
+        warnings: [expect.stringMatching(/^Rows of another kind: 1\. /)],
+      });
+    });
+
+    it("is not hidden by a kind that is both searched and ignored", async () => {
+      const both = run([KEY], "type,key,status\n", { ...options, ignoreWhere: [["Type", "CREDIT"]] });
+      await expect(both).rejects.toThrow("Type=CREDIT has two meanings");
     });
 
     it("is not returned by its fees, or by a credit with a similar key, number, date or amount", async () => {

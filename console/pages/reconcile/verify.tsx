@@ -23,7 +23,7 @@ import { withControls } from "./wording.ts";
 const NO_KEY = "No column has the key of a record. Check the period, the operation, the header row and the separator.";
 const ADVICE =
   'Mark a returned payment as "Did not happen", and a row whose outcome follows in another as "Only started". ' +
-  '"Another kind" skips fees and incoming payments, unless they have the key of a record.';
+  'Mark fees as "Never a payment or return". "Another kind" skips incoming payments, unless they have a record\'s key.';
 
 export function VerifyPage({ params }: { readonly params: Params }): VNode {
   const { namespace } = useSession();

@@ -7,7 +7,7 @@ const CONTROLS: readonly (readonly [option: string, control: string])[] = [
   ["check --part, --key-in-text and", "check More options and"],
   ["Name fees with --ignore-where", 'Mark fees as "Never a payment or return"'],
   ["returns, with --other-where", 'returns, as "Another kind"'],
-  ["name it with --ignore-where", 'mark it as "Never a payment or return"'],
+  ["name its kind with --ignore-where", 'mark its kind as "Never a payment or return"'],
   ["pass it as --key-column", "choose it as the key column"],
   ["Pass the files of a longer period, or a shorter --margin", "Choose files of a longer period, or a shorter margin"],
   ["--key-in-text --ignore-case", `"${KEY_IN_TEXT}" and "${IGNORE_CASE}" under More options`],

@@ -5,7 +5,14 @@
 import type { Clock } from "../../base/clock.ts";
 import type { IndexStore } from "../../store/indexes/port.ts";
 import { type Author, Board, NOTE_LIFE_MS, type Note, RENEW_MS } from "./board.ts";
-import { type Claim, contentOf, namespaceSubject, setsUnfinishedRetention, WHOLE_STORE } from "./claims.ts";
+import {
+  type Claim,
+  contentOf,
+  journalSubject,
+  namespaceSubject,
+  setsUnfinishedRetention,
+  WHOLE_STORE,
+} from "./claims.ts";
 import { differences } from "./differences.ts";
 import type { Finding } from "./finding.ts";
 import { missingPaths } from "./replicas.ts";
@@ -30,6 +37,11 @@ interface PeersDeps {
 /** The notes of the running sidecars that use the namespace. */
 export function readNamespaceNotes(indexes: IndexStore, clock: Clock, namespace: string): Promise<Note[]> {
   return new Board(indexes, clock, { id: "", name: "" }).read(namespaceSubject(namespace));
+}
+
+/** True if a running sidecar has this journal for all namespaces. */
+export async function peersKeepJournal(indexes: IndexStore, clock: Clock, keepMs: number): Promise<boolean> {
+  return (await new Board(indexes, clock, { id: "", name: "" }).read(journalSubject(keepMs))).length > 0;
 }
 
 /** True if a running sidecar that uses the namespace sets its `unfinished_retention`. */

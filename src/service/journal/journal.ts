@@ -13,7 +13,7 @@ import { LEASE_NAMESPACE_PREFIX } from "../../domain/lease.ts";
 import { isOn, type Switch } from "../../domain/operator/journal-marks.ts";
 import type { IdempotencyStore } from "../../store/port.ts";
 import { RENEW_MS } from "../deployment/board.ts";
-import { readNamespaceNotes } from "../deployment/peers.ts";
+import { peersKeepJournal, readNamespaceNotes } from "../deployment/peers.ts";
 import { type JournalDeps, NOTICE_MS, readMarks, writeMark } from "./marks.ts";
 import { JournalUpkeep } from "./upkeep.ts";
 
@@ -28,6 +28,10 @@ const SERVING_WAIT_MS = 5000;
 const TOO_MANY_NAMESPACES =
   `ONCEWARD_JOURNAL applies to at most ${JOURNAL_NAMESPACES_MAX} namespaces, so this one and further ones may ` +
   "have no journal: set journal for each of them under namespaces in the settings file";
+
+const WAITS_FOR_LONGER =
+  "ONCEWARD_JOURNAL does not shorten this namespace's journal while a sidecar with the longer setting runs: " +
+  "to shorten it now, set journal for the namespace in the settings file";
 
 export class Journal {
   readonly #deps: JournalDeps;
@@ -206,9 +210,9 @@ export class Journal {
     for (const { namespace, keepMs } of lost) await this.#publish(namespace, keepMs);
     for (const [namespace, own] of this.#own) {
       const differs = own.keepMs !== (this.#switches.get(namespace)?.keepMs ?? 0);
-      const isDue = async () =>
-        own.isPublished ? this.#isAbandoned(namespace, own.keepMs) : !(await this.#yields(namespace, own.keepMs));
-      if (differs && (await isDue())) await this.#publish(namespace, own.keepMs);
+      const isDue = differs && (!own.isPublished || (await this.#isAbandoned(namespace, own.keepMs)));
+      if (isDue && !(await this.#yields(namespace, own.keepMs))) await this.#publish(namespace, own.keepMs);
+      else if (isDue && !own.isPublished) this.#deps.logger.warn({ namespace }, WAITS_FOR_LONGER);
       own.isPublished = true;
     }
     for (const [namespace, from] of this.#skipped) {
@@ -239,7 +243,8 @@ export class Journal {
     const keepMs = this.#switches.get(namespace)?.keepMs ?? 0;
     const isOwnSetting = this.#deps.settings.namespaces.get(namespace)?.journal !== undefined;
     if (!this.#isShared || isOwnSetting || ownMs > keepMs) return false;
-    return (await this.#runningSettings(namespace)).includes(showJournal(keepMs));
+    if ((await this.#runningSettings(namespace)).includes(showJournal(keepMs))) return true;
+    return peersKeepJournal(this.#deps.store.indexes, this.#deps.clock, keepMs);
   }
 
   async #runningSettings(namespace: string): Promise<(string | undefined)[]> {

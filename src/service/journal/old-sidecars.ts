@@ -8,19 +8,19 @@
 import { uniqueId } from "../../base/random.ts";
 import { STORE_TRAITS } from "../../config/store-setting.ts";
 import { timeOfRow } from "../../domain/operator/audit.ts";
-import { isOn, type Marks } from "../../domain/operator/journal-marks.ts";
+import { isOn, type Mark, type Marks } from "../../domain/operator/journal-marks.ts";
 import { readMerged } from "../../store/indexes/merge.ts";
 import { FIRST_SLOT, JOURNAL_WATCHES, REMOVED_ROWS_MAX } from "../../store/indexes/port.ts";
 import { NOTE_LIFE_MS, RENEW_MS } from "../deployment/board.ts";
 import { isFromLastRelease } from "../deployment/claims.ts";
 import { readNamespaceNotes } from "../deployment/peers.ts";
-import { type JournalDeps, readMarks, writeMark } from "./marks.ts";
+import { type JournalDeps, readMarks, removeMarks, writeMark } from "./marks.ts";
 
 const WATCH_RENEW_MS = 5000;
 /** A rollback that ends within this time of a crash is not seen, ms. */
 export const WATCH_LIFE_MS = 15_000;
-/** A watch that was not ended may belong to a sidecar that is late, as after an outage. It gets this long, ms. */
-export const RENEWAL_WAIT_MS = 10_000;
+/** A sidecar may only be late with its watch, as after an outage. For this long, its renewal withdraws the hole, ms. */
+const RENEWAL_WAIT_MS = 60_000;
 const WATCHES_MAX = 20_000;
 /** Each namespace costs one read, so a store with more of them is checked in several rounds. */
 const NAMESPACES_PER_ROUND = 20;
@@ -32,8 +32,6 @@ interface Watch {
   /** When it was last renewed. */
   readonly at: number;
   readonly until: number;
-  /** Its sidecar has not shut down. */
-  readonly isOpen?: boolean;
 }
 
 /** The times of the last token, and of each journaled namespace's last audit entry: Resolve issues no token. */
@@ -42,19 +40,14 @@ interface LastTimes {
   readonly auditedAt: ReadonlyMap<string, number>;
 }
 
-/** Read before this sidecar's first call. A sidecar that starts a moment later may remove these watches. */
-interface Start extends LastTimes {
-  readonly watches: readonly Watch[];
-  readonly readAt: number;
-}
-
 export class OldSidecars {
   readonly #deps: JournalDeps;
   readonly #id = uniqueId();
   readonly #startedAt: number;
   /** When a sidecar last looked before this one started; undefined until that is known. */
   #lookedAt: number | undefined;
-  #start: Start | undefined;
+  /** The holes that this sidecar recorded at start, each with the unwatched time that showed it. */
+  readonly #recorded = new Map<Mark, number>();
   #renewedAt = -Infinity;
   #hasTidied = false;
   #unchecked: string[] = [];
@@ -64,24 +57,22 @@ export class OldSidecars {
     this.#startedAt = deps.clock.now();
   }
 
-  /** Renews this sidecar's watch if that is due. The first calls also check the time before it. */
+  /** Renews this sidecar's watch if that is due. The first call also checks the time before it. */
   async watch(): Promise<void> {
     const now = this.#deps.clock.now();
     if (Math.abs(now - this.#renewedAt) >= WATCH_RENEW_MS) {
-      await this.#writeWatch(now + WATCH_LIFE_MS, true);
+      await this.#writeWatch(now + WATCH_LIFE_MS);
       this.#renewedAt = now;
     }
-    this.#start ??= { ...(await this.#lastTimes()), watches: await this.#readWatches(), readAt: now };
-    const mayWait = now - this.#start.readAt < RENEWAL_WAIT_MS;
-    this.#lookedAt ??= await this.#findRollback(this.#start, mayWait);
+    this.#lookedAt ??= await this.#findRollback();
+    if (this.#recorded.size > 0 && now - this.#startedAt < RENEWAL_WAIT_MS) await this.#withdrawWatched();
   }
 
   async endWatch(): Promise<void> {
-    if (this.#start === undefined) return;
-    this.#lookedAt ??= await this.#findRollback(this.#start, false);
+    if (this.#lookedAt === undefined) return;
     // The store's clock may be ahead of this one.
     const { tokenAt, auditedAt } = await this.#lastTimes();
-    await this.#writeWatch(Math.max(tokenAt, ...auditedAt.values()), false);
+    await this.#writeWatch(Math.max(tokenAt, ...auditedAt.values()));
   }
 
   async findRunning(marks: Marks): Promise<void> {
@@ -102,25 +93,35 @@ export class OldSidecars {
     }
   }
 
-  /** Returns when an earlier sidecar last looked; 0 if none has, and undefined while it waits for one. */
-  async #findRollback(start: Start, mayWait: boolean): Promise<number | undefined> {
+  /** Returns when an earlier sidecar last looked; 0 if none has. */
+  async #findRollback(): Promise<number> {
     const { store } = this.#deps;
-    const watches = [...start.watches, ...(await this.#readWatches())];
-    /** The last renewal before an unwatched time; 0 if the time was watched. */
-    const unwatchedSince = (time: number) => {
-      const before = watches.filter(({ since }) => since <= time);
-      // A restore sets the token to the end of its gap window.
-      const isLost = store.status().gaps.some(({ to }) => to >= time);
-      return isLost || before.some(({ until }) => time <= until) ? 0 : lastRenewal(before);
-    };
-    for (const [namespace, at] of start.auditedAt) {
-      const from = unwatchedSince(start.tokenAt) || unwatchedSince(at);
-      const hole = { kind: "hole", namespace, reason: "NOT_WRITTEN", from, to: this.#startedAt } as const;
-      if (from === 0) continue;
-      if (mayWait && watches.some(({ id, isOpen }) => isOpen && id !== this.#id)) return undefined;
-      await writeMark(store.indexes, hole);
+    const { tokenAt, auditedAt } = await this.#lastTimes();
+    const watches = await this.#readWatches();
+    const renewalBefore = (time: number) => lastRenewal(watches.filter(({ since }) => since <= time));
+    // A restore sets the token to the end of its gap window.
+    const isLost = (time: number) => store.status().gaps.some(({ to }) => to >= time);
+    for (const [namespace, at] of auditedAt) {
+      for (const time of [tokenAt, at]) {
+        const from = renewalBefore(time);
+        if (from === 0 || isLost(time) || isWatched(watches, time)) continue;
+        const hole = { kind: "hole", namespace, reason: "NOT_WRITTEN", from, to: this.#startedAt } as const;
+        await writeMark(store.indexes, hole);
+        this.#recorded.set(hole, time);
+        break;
+      }
     }
     return lastRenewal(watches.filter(({ since }) => since < this.#startedAt));
+  }
+
+  async #withdrawWatched(): Promise<void> {
+    const watches = await this.#readWatches();
+    const holes = [...this.#recorded].filter(([, time]) => isWatched(watches, time)).slice(0, REMOVED_ROWS_MAX);
+    await removeMarks(
+      this.#deps.store.indexes,
+      holes.map(([hole]) => hole),
+    );
+    for (const [hole] of holes) this.#recorded.delete(hole);
   }
 
   async #lastTimes(): Promise<LastTimes> {
@@ -142,7 +143,7 @@ export class OldSidecars {
   }
 
   /** Earlier watches stay until the second write, because a sidecar that starts at the same time needs them too. */
-  async #writeWatch(until: number, isOpen: boolean): Promise<void> {
+  async #writeWatch(until: number): Promise<void> {
     const { store, clock } = this.#deps;
     const part = store.indexes.partOf(FIRST_SLOT);
     const at = clock.now();
@@ -151,7 +152,6 @@ export class OldSidecars {
       since: this.#startedAt,
       at,
       until: Math.max(at, until),
-      isOpen,
     } satisfies Watch);
     const added = { row, replaces: `{"id":"${this.#id}",`, same: row, rowsMax: WATCHES_MAX, evenIfFull: true };
     await store.indexes.add(JOURNAL_WATCHES, part, added);
@@ -161,6 +161,10 @@ export class OldSidecars {
     if (rows.length > 0) await store.indexes.remove(JOURNAL_WATCHES, part, rows);
     this.#hasTidied = true;
   }
+}
+
+function isWatched(watches: readonly Watch[], time: number): boolean {
+  return watches.some(({ since, until }) => since <= time && time <= until);
 }
 
 function lastRenewal(watches: readonly Watch[]): number {

@@ -2,7 +2,7 @@
 
 import { shellWord } from "../../../base/shell-word.ts";
 import type { KeyHint } from "../../../reconcile/changed-keys.ts";
-import type { Conditions } from "../../../reconcile/conditions.ts";
+import { type Conditions, hasPair, type Pairs, undecidedPairs } from "../../../reconcile/conditions.ts";
 import type { ReadExport } from "../../../reconcile/export-reader.ts";
 import type { ReconcileOptions, Reconciliation } from "../../../reconcile/reconcile.ts";
 import { flagsOf } from "../../../reconcile/record-keys.ts";
@@ -23,8 +23,9 @@ export function adviceLines(result: Reconciliation, options: ReconcileOptions): 
   ].filter((line) => typeof line === "string");
 }
 
-export function meaningLines(result: ReadExport, { where }: Conditions, hasUndecided: boolean): string[] {
-  const word = hasUndecided ? unnamedValue(result) : undefined;
+export function meaningLines(result: ReadExport, conditions: Conditions, hasUndecided: boolean): string[] {
+  const { where } = conditions;
+  const word = hasUndecided ? unnamedValue(result, undecidedPairs(conditions)) : undefined;
   const lines = [
     word !== undefined &&
       `Say what each value means, as in --where ${word} if it happened, or --failed-where ${word} if not.`,
@@ -35,13 +36,15 @@ export function meaningLines(result: ReadExport, { where }: Conditions, hasUndec
 }
 
 /** A value without a meaning, as `column=value`, from the column that is most likely a status. */
-function unnamedValue({ statuses, knownStatuses }: ReadExport): string | undefined {
+function unnamedValue({ statuses, knownStatuses }: ReadExport, named: Pairs): string | undefined {
   const guessed = statuses.filter(mayTellRowsApart);
   return [...knownStatuses, ...guessed.toSorted((a, b) => a.values.length - b.values.length)]
     .filter(({ hasMore }) => !hasMore)
     .flatMap(({ column, values }) =>
       values
-        .filter(({ records, meaning }) => records > 0 && meaning === "undecided")
+        .filter(
+          ({ value, records, meaning }) => records > 0 && meaning === "undecided" && !hasPair(named, [column, value]),
+        )
         .map(({ value }) => shellWord(`${column}=${value}`)),
     )
     .find((word) => word !== undefined);
