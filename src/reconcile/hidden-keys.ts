@@ -6,7 +6,7 @@ import type { SearchedRow } from "./other-columns.ts";
 import type { SimilarKeys } from "./similar-keys.ts";
 import { isAmountName } from "./status-columns.ts";
 
-/** Banks wrap a text into columns of 27 or 35 characters, or at a word. A shorter cell was not full. */
+/** Banks wrap a text into columns of 27 or 35 characters. A shorter cell without a space is a value of its own. */
 const FULL_CELL_MIN = 18;
 /** Those of URLs, JSON and XML. */
 const ESCAPES = /(?:%[\da-f]{2})+|\\u[\da-f]{4}|&#(?:\d{1,5}|x[\da-f]{1,4});|&amp;/gi;
@@ -35,12 +35,13 @@ export class HiddenKeys {
 
   add(row: SearchedRow): void {
     for (const [at, cell] of row.cells.entries()) {
-      const next = (cell.length >= FULL_CELL_MIN && !this.#isAmount[at + 1] && row.cells[at + 1]) || "";
+      const isText = cell.length >= FULL_CELL_MIN || cell.includes(" ");
+      const next = (isText && !this.#isAmount[at + 1] && row.cells[at + 1]) || "";
       const texts = [...readingsOf(cell), ...(next === "" ? [] : readingsOf(`${cell}${next}`))];
       if (next !== "") this.#references.addSplit(cell, next, row);
       const decoded = texts.filter((text) => text !== cell && text !== `${cell}${next}`);
       if (decoded.length > 0) this.#references.add({ ...row, cells: decoded });
-      if (decoded.length > 0 || cell.length >= FULL_CELL_MIN) this.#search(texts, [cell, next], row);
+      if (decoded.length > 0 || isText) this.#search(texts, [cell, next], row);
     }
   }
 

@@ -115,6 +115,7 @@ describe("a key that a bank wraps or encodes", () => {
 
   it("is never missing, wherever a line or a cell ends within it", async () => {
     const key = "2026-11/seller-28";
+    expect(await missingIn(key, withNotes("Ref 2026-1", "1/seller-28"))).toEqual(["unpaid-5"]);
     for (const name of [key, sent(key).slice(0, 18), sent(key).slice(0, 35)]) {
       for (let at = 1; at < name.length; at++) {
         const [left, right] = [`Auszahlung Markt Nord ${name.slice(0, at)}`, `${name.slice(at)} Vielen Dank`];
