@@ -78,6 +78,22 @@ export function verifyCases({ lab, signIn, run }: Office): void {
     await user.sees("Attempt 1 succeeded");
   });
 
+  it("a fee with its payout's key is skipped, and a credit that names a payout is not", async () => {
+    const from = new Date().toISOString();
+    await finish(lab().call, ["seller-1", "seller-2"].map(at("kinds")));
+    const user = await signIn("observer", "verify", { operation: "kinds" });
+    await usePeriod(user, from);
+    const csv =
+      "Reference,Type,Memo\nseller-1,Payment,\nseller-2,Payment,\nseller-1,Fee,\nRTN1,Credit,RETURN SELLER-2\n";
+    await user.chooseFiles({ "bank.csv": Buffer.from(csv) });
+    await user.choose("Meaning of Type Payment", "Happened");
+    await user.choose("Meaning of Type Fee", "Never a payment or return");
+    await user.choose("Meaning of Type Credit", "Another kind");
+    await user.sees("Not verified: 1 difference. 1 record matches.");
+    await user.sees("it may be a return", user.row("seller-2"));
+    expect(await user.page.getByRole("main").innerText()).not.toMatch(/--\w/);
+  });
+
   it("an operator amends a returned transfer, and the statement then passes", async () => {
     const from = new Date().toISOString();
     await finish(lab().call, ["seller-1", "seller-2"].map(at("fixed")));

@@ -161,7 +161,9 @@ describe("a key", () => {
     });
 
     it("is not returned by its fees, or by a credit with a similar key, number, date or amount", async () => {
-      const rows = `fee,${reference},paid,1,\nfee,${reference},paid,1,\ncredit,c1,paid,19,2026-11-19 ${KEY}1 ${reference.slice(0, 8)}`;
+      const rows =
+        `fee,${reference},paid,1,\nfee,${reference},paid,1,\n` +
+        `credit,c1,paid,19,2026-11-19 ${KEY}1 ${reference.slice(0, 8)}`;
       expect(await withRows(rows)).toMatchObject({ passed: true, matched: 2 });
     });
 
