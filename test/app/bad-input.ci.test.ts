@@ -181,7 +181,9 @@ describe("a gRPC request", () => {
   it("completes although its metadata has very many names, also if eight arrive together", async () => {
     const addresses = names(8).map(() => ({ key: randomUUID() }));
     const started = await Promise.all(addresses.map((address) => client.begin({ address })));
-    const result = bytesField(4, Buffer.concat(names(400_000).map((name) => bytesField(3, bytesField(1, name)))));
+    // Field 3, with a field 1. Slower code would block this process until the other calls time out.
+    const entries = names(400_000).map((name) => String.fromCharCode(26, name.length + 2, 10, name.length) + name);
+    const result = bytesField(4, entries.join(""));
     const complete = (key: string, token = "") =>
       Buffer.concat([bytesField(1, bytesField(4, key)), numberField(2, BigInt(token)), numberField(3, 1n), result]);
     const requests = addresses.map(({ key }, n) => complete(key, started[n]?.attempt?.fencingToken));
@@ -209,11 +211,12 @@ describe("a JSON request", () => {
   });
 
   it("completes although its metadata has very many names, also if eight arrive together", async () => {
-    const result = { metadata: Object.fromEntries(names(400_000).map((name) => [name, ""])) };
+    const result = `"result":{"metadata":{"${names(400_000).join('":"","')}":""}}`;
     const addresses = names(8).map(() => ({ key: randomUUID() }));
     const started = await Promise.all(addresses.map((address) => client.begin({ address })));
     const bodies = addresses.map((address, n) => {
-      return JSON.stringify({ address, fencingToken: started[n]?.attempt?.fencingToken, kind: "SUCCEEDED", result });
+      const request = JSON.stringify({ address, fencingToken: started[n]?.attempt?.fencingToken, kind: "SUCCEEDED" });
+      return `{${result},${request.slice(1)}`;
     });
     for (const response of await Promise.all(bodies.map((body) => call("IdempotencyService/Complete", body)))) {
       expect(response).toEqual({ status: 200, text: expect.stringContaining('"omitted":["metadata"]') });

@@ -128,6 +128,12 @@ export class ProtobufReader {
 
   /** Reads one entry of a `map<string, string>` into `map`. */
   mapEntry(map: Record<string, string>, name?: string): void {
+    if (map !== this.#map) this.#mapNames = 0;
+    this.#map = map;
+    if (this.#mapNames === MAP_NAMES_MAX) {
+      this.skip();
+      return;
+    }
     const end = this.#endOfLength();
     const outer = this.#end;
     this.#end = end;
@@ -139,9 +145,8 @@ export class ProtobufReader {
       else this.skip();
     }
     this.#end = outer;
-    if (map !== this.#map) this.#mapNames = 0;
-    this.#map = map;
-    if (key in map || ++this.#mapNames <= MAP_NAMES_MAX) map[key] = value;
+    if (!(key in map)) this.#mapNames++;
+    map[key] = value;
   }
 
   boolean(): boolean {
