@@ -24,7 +24,9 @@ export class CutReferences {
   /** @param areMany the subjects are a whole period's, so a short start would match some number by chance */
   constructor(subjects: readonly Subject[], areMany: boolean) {
     for (const subject of subjects) {
-      for (const start of referenceStarts(subject).slice(Number(areMany))) this.#references.add(start);
+      for (const start of referenceStarts(subject)) {
+        if (!areMany || start.length === JOINED_LENGTH) this.#references.add(start);
+      }
       const uuid = uuidOf(subject);
       if (uuid !== undefined && !areMany) this.#uuids.add(uuid.slice(0, START_LENGTH));
     }

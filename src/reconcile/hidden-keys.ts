@@ -41,7 +41,7 @@ export class HiddenKeys {
       if (next !== "") this.#references.addSplit(cell, next, row);
       const decoded = texts.filter((text) => text !== cell && text !== `${cell}${next}`);
       if (decoded.length > 0) this.#references.add({ ...row, cells: decoded });
-      if (decoded.length > 0 || isText) this.#search(texts, [cell, next], row);
+      this.#search(texts, [cell, next], row);
     }
   }
 

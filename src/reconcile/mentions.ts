@@ -17,9 +17,6 @@ import { SpreadsheetKeys } from "./spreadsheet-keys.ts";
 
 /** A shorter key occurs inside other words by chance. */
 const DISTINCT_MIN = 6;
-/** Unless it has a letter and a digit, and the word has no other digit: `A17` in `REFA17`. */
-const CODE = /^(?=.*\d).*[a-z]/i;
-const LABEL_MAX = 16;
 
 export interface FileStart {
   readonly file: string;
@@ -132,11 +129,9 @@ export class Mentions {
   }
 
   #find(text: string, found: (key: string) => void): void {
-    const keys = this.#search.find(text, (key, from) => {
-      const end = from + key.length;
-      if (continuesNumber(text, from) || continuesNumber(text, end)) return false;
-      if (key.length >= DISTINCT_MIN || !(continuesWord(text, from) || continuesWord(text, end))) return true;
-      return CODE.test(key) && isAmongLetters(text, from, end);
+    const keys = this.#search.find(text, ({ length }, from) => {
+      const continues = length < DISTINCT_MIN ? continuesWord : continuesNumber;
+      return !continues(text, from) && !continues(text, from + length);
     });
     for (const key of keys) found(key);
   }
@@ -150,11 +145,6 @@ function continuesNumber(text: string, at: number): boolean {
 function continuesWord(text: string, at: number): boolean {
   const isInWord = (code: number) => isDigit(code) || ((code | 0x20) >= 0x61 && (code | 0x20) <= 0x7a);
   return isInWord(text.charCodeAt(at - 1)) && isInWord(text.charCodeAt(at));
-}
-
-function isAmongLetters(text: string, from: number, end: number): boolean {
-  const before = text.slice(Math.max(0, from - LABEL_MAX), from);
-  return !/\d[a-z]*$/i.test(before) && !/^[a-z]*\d/i.test(text.slice(end, end + LABEL_MAX));
 }
 
 function isDigit(code: number): boolean {

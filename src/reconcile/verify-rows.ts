@@ -107,7 +107,7 @@ export class StatementRows {
   end(): void {
     for (const { number, rows } of this.subjects) {
       const place = this.#returns?.placeOf(number);
-      if (place !== undefined) rows.push(otherRow(place));
+      if (place !== undefined && !rows.some((row) => row.place === place)) rows.push(otherRow(place));
     }
     for (const [key, place] of this.#references) {
       const isOurs = this.#referenceLengths.has(key.length);
@@ -140,8 +140,10 @@ export class StatementRows {
     if (!this.hasMatch) this.otherColumn ??= rows.header.find((_, at) => this.#isKey(row.cells[at] ?? ""));
     const isTotal = !hasKey && row.meaning === "undecided" && rows.namedCells(row).every(({ value }) => value === "");
     const cell = () => detached(unwrapped(row.key).slice(0, CELL_SHOWN_MAX));
+    // One credit may return several payments.
+    if (row.kind === "other") this.#searchOther(row, place.text, start);
     if (isFooter || isTotal) this.#addHidden(row.cells.join("\t"), place, "has neither a key nor a status");
-    else if (row.kind === "other" && items.length === 0) this.#addOther(row, hasKey ? cell() : "", place.text, start);
+    else if (row.kind === "other" && items.length === 0) this.#addOther(hasKey ? cell() : "", place.text);
     else if (row.meaning === "started") this.#addStarted(items, rows.namedCells(row), place);
     else if (items.length > 1) {
       for (const subject of this.#visits.of(items, this)) subject.isAmbiguous = true;
@@ -155,11 +157,14 @@ export class StatementRows {
     return items;
   }
 
-  #addOther({ cells }: ExportRow, key: string, place: string, start: FileStart): void {
+  #addOther(key: string, place: string): void {
     this.otherRows++;
+    if (key !== "" && this.others.size < LOOKUPS_MAX && !this.others.has(key)) this.others.set(key, [otherRow(place)]);
+  }
+
+  #searchOther({ cells }: ExportRow, place: string, start: FileStart): void {
     this.#returns ??= new PossibleReturns(this.subjects, this.#options.part);
     this.#returns.add(cells, place, start);
-    if (key !== "" && this.others.size < LOOKUPS_MAX && !this.others.has(key)) this.others.set(key, [otherRow(place)]);
     for (const text of cells.flatMap((cell) => cell.match(REFERENCE) ?? [])) {
       const isNew = !this.#references.has(text) && this.#index.get(text.toLowerCase()).length === 0;
       if (isNew && this.#references.size < STRAY_ROWS_MAX) this.#references.set(detached(text), place);

@@ -155,6 +155,12 @@ describe("a key", () => {
       });
     });
 
+    it("may be returned by a credit whose key cell names another record", async () => {
+      const row = `credit,19,paid,10,Return of 19 and ${KEY}`;
+      expect((await withRows(row)).differences.map(({ rows }) => rows.length)).toEqual([2, 2]);
+      expect((await withRows(row, [KEY, { key: "19", ...FAILED, ...AMENDED }])).kinds).toEqual([`UNDECIDED ${KEY}`]);
+    });
+
     it("is not hidden by a kind that is both searched and ignored", async () => {
       const both = run([KEY], "type,key,status\n", { ...options, ignoreWhere: [["Type", "CREDIT"]] });
       await expect(both).rejects.toThrow("Type=CREDIT has two meanings");
